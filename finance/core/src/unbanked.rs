@@ -60,6 +60,23 @@ pub fn squeezed(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
+/// A rule's text as an erasure leaves it: other letters of the same widths. They follow from the text, so the erased document that removes a rule
+/// still finds it in a restored backup.
+#[must_use]
+pub fn masked_rule(text: &str) -> String {
+    let mix = |state: u64, byte: u8| (state ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    let mut state = squeezed(text).bytes().fold(0xcbf2_9ce4_8422_2325, mix);
+    let mask = |letter: char| {
+        if !letter.is_alphanumeric() {
+            return letter;
+        }
+        state = mix(state, 1);
+        let first = ['a', 'а', 'ａ', '𝐚'][letter.len_utf8() - 1];
+        (first..).nth(usize::from(state.to_be_bytes()[1] % 26)).unwrap_or(first)
+    };
+    text.chars().map(mask).collect()
+}
+
 fn has_digit(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_digit())
 }

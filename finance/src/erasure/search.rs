@@ -13,7 +13,7 @@ use stockmesh_finance_core::records::{
     Bill, Buyer, ORDER_BUYER, OfficeRecord, PartKind, Party, exchange_keys, order_buyer, payment_key, payout_key,
     statement_key, voucher_key,
 };
-use stockmesh_finance_core::unbanked::{squeezed, words};
+use stockmesh_finance_core::unbanked::{masked_rule, squeezed, words};
 use stockmesh_finance_core::{BANK_UNMATCHED, Source};
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
@@ -21,7 +21,7 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_types::mention;
 
-use super::texts::{Content, Kind, Text, masked, masked_rule};
+use super::texts::{Content, Kind, Text, masked};
 use crate::customers::open_orders;
 use crate::store::{Among, OfficeRow, Reader, StoreError, document_in};
 

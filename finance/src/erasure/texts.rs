@@ -106,14 +106,6 @@ impl<'a> Content<'a> {
     }
 }
 
-/// Masks a rule's text with letters, because a rule without any is refused.
-pub(super) fn masked_rule(text: &str) -> String {
-    let mask = |letter: char| {
-        if letter.is_alphanumeric() { ['x', 'х', 'ｘ', '𝐱'][letter.len_utf8() - 1] } else { letter }
-    };
-    text.chars().map(mask).collect()
-}
-
 /// Masks a text, except the blanks around it and the `kept` slices of it.
 pub(super) fn masked(text: &str, kept: &[&str]) -> String {
     let is_within = |part: &str, at: usize| part.as_bytes().as_ptr_range().contains(&text[at..].as_ptr());

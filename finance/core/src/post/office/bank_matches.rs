@@ -25,7 +25,7 @@ use crate::records::{
 };
 use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::Posted;
-use crate::unbanked::squeezed;
+use crate::unbanked::{masked_rule, squeezed};
 
 /// Rules of the entries that this module posts.
 pub const BANK_MATCHED: &str = "bank.matched/1";
@@ -291,7 +291,8 @@ pub(super) fn rule_set<B: Reconciling>(books: &mut B, fact: &BankRuleSet) -> Pos
         return Err(Reject::new(Reason::InvalidValue, message).field("rule.text").into());
     }
     let mut known = books.bank_rules(&entity)?;
-    known.rules.retain(|other| other.incoming != rule.incoming || squeezed(&other.text) != letters);
+    let is_same = |other: &str| squeezed(other) == letters || squeezed(&masked_rule(other)) == letters;
+    known.rules.retain(|other| other.incoming != rule.incoming || !is_same(&other.text));
     if !rule.account.is_empty() {
         check_account(books.settings(), &rule.account, rule.tax_rate_ppm)
             .map_err(|reject| reject.field("rule.account"))?;

@@ -50,8 +50,8 @@ pub(crate) enum Standing {
 }
 
 impl Author {
-    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details and a purchase
-    /// order's prices.
+    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details, an erasure
+    /// and a purchase order's prices.
     pub(super) fn of(body: &EntryBody, fact: &OfficeFact, standing: Standing) -> Result<Self, Reject> {
         let (document, authority) = (fact.document.as_ref(), fact.authority());
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
@@ -64,6 +64,9 @@ impl Author {
             let message = "finance corrects its values itself, and hands in nothing else";
             return Err(Reject::new(Reason::NotAllowed, message).field("person"));
         }
+        // An erasure removes the rules that name a customer.
+        let removes_rule = matches!(document, Some(Document::BankRuleSet(set))
+            if set.rule.as_ref().is_some_and(|rule| rule.account.is_empty()));
         match kind {
             PrincipalKind::Finance => Ok(Self { name: format!("finance/{id}"), is_person: false, standing, authority }),
             // Where nobody is authenticated, the request's word counts.
@@ -79,7 +82,7 @@ impl Author {
                             | Document::CustomerDetailsSet(_)
                             | Document::PurchasePricesAgreed(_)
                     )
-                ) =>
+                ) || removes_rule =>
             {
                 Ok(Self { name: format!("desk/{id}"), is_person: false, standing, authority })
             }
