@@ -48,7 +48,8 @@ OF_AMARA, OF_DALES = r"amara.okafor|1632 960100", "dales outfitters"
 # What an invoice keeps: whole fields, after their length or in quotes.
 ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather Row')
 ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
-PAGES_WITH_WORDS = ["/stock/movements", "/counts", "/journal", "/journal?export=csv"]
+MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
+PAGES_WITH_WORDS = [MOVEMENTS, "/counts", "/journal"]
 # Sent straight to the coordinator, whose older files keep it.
 STRAIGHT = "Okafor, Amara rang"
 # The text of a booking, which is plain in the site's feed.
@@ -235,7 +236,7 @@ class Scene:
         expect((said := floor.ask("/receipt/mail", {"sale": sale, "address": ERIN["email"]})).get("ok"), f"the receipt: {said}")
 
     def at_york(self, method: str, **request: object) -> Any:
-        return json.loads(self.shop.service("node-york", "call", method, "--json", json.dumps({"node": "york", **request})))
+        return json.loads(self.shop.service("node-york", "call", method, "--output", "json", "--json", json.dumps({"node": "york", **request})))
 
     def type_at_the_till(self) -> None:
         """Words on her own sales need not have her whole name."""
@@ -245,15 +246,17 @@ class Scene:
             due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
             floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
         floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
+        floor.step({"do": "cash-open", "name": "till-1", "amount": "80.00"})
         floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": PETTY_CASH})
         cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}
-        floor.step({"do": "return", "of": "till-1.9-0003.ABCD", "line.1": 1, "reason": "changed-mind", **cash})
+        floor.step({"do": "return", "of": "till-1.9-0003.ABCD", "line.0": 1, "reason": "changed-mind", **cash})
         # The site keeps a refused step.
         expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
         self.owner.wait_for(PETTY_CASH, "/journal")
         expect(any("books.sqlite" in one for one in self.places(OF_PETTY_CASH)), "finance lacks the purpose of petty cash")
-        expect('Taxi for ""Okafor Amara""' in self.owner.request("/journal?export=csv")[1], "the export lacks the note")
-        eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides", "--json", "{}"))
+        self.owner.load("/journal?export=csv")
+        expect(b'Taxi for ""Okafor Amara""' in self.owner.file, "the export lacks the note")
+        eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides"))
 
     def decide_for_the_site(self) -> None:
         count = {"scope": {"stock_keys": [{"item": "TEE-NAVY-L"}]}, "reference": "Erin Zabriskie says one is missing"}
@@ -262,10 +265,15 @@ class Scene:
         eventually("the count on the floor", lambda: "says one is missing" not in self.floors["york"].request("/")[1])
         self.owner.wait_for("says one is missing", "/counts")
         self.at_york("NodeService/AdjustStock", stock_key={"item": self.shop.item}, delta=1, reason="found", reference=ABOUT_ERIN)
-        self.owner.wait_for(ABOUT_ERIN, "/stock/movements")
+        self.owner.wait_for(ABOUT_ERIN, MOVEMENTS)
+        self.owner.load(f"{MOVEMENTS}&export=csv")
+        expect(ABOUT_ERIN.encode() in self.owner.file, "the export lacks the words")
         expect(ABOUT_ERIN in json.dumps(self.at_york("StockService/ListMovements", item=self.shop.item, page_size=1000)), "the site's answer lacks the note")
+        # The site raises an exception for the damaged unit, and the coordinator one for the unknown transfer.
+        line = {"line": 1, "stock_key": {"item": self.shop.item}, "quantity": 1, "damaged": 1}
+        self.at_york("TransferService/ReceiveTransfer", transfer_id="T-99", source_node=min(self.floors.keys() - {"york"}), lines=[line])
         raised = self.at_york("ExceptionService/ListExceptions")["exceptions"]
-        self.at_york("ExceptionService/ResolveException", exception_id=raised[0]["exception_id"], resolution=ABOUT_ERIN)
+        self.at_york("ExceptionService/ResolveException", exception_id=raised[-1]["raised"]["exception_id"], resolution=ABOUT_ERIN)
 
     def reopen_exception(self) -> None:
         """The exception belongs to no order."""
@@ -273,12 +281,18 @@ class Scene:
         def call(method: str, **request: object) -> Any:
             return self.owner.call(f"ExceptionService/{method}", request)
 
-        number = next(one for one in call("ListExceptions")["exceptions"] if one["document_kind"] == "inbound")["exception_number"]
+        def raised() -> list[int]:
+            return [one["exception_number"] for one in call("ListExceptions")["exceptions"] if "never sent there" in one["description"]]
+
+        eventually("the coordinator's exception", lambda: not raised())
+        number = raised()[0]
         call("ResolveException", exception_number=number, resolution=ABOUT_ERIN)
         again = call("ReopenException", exception_number=number, reason=ABOUT_ERIN)["exception"]
         expect(ABOUT_ERIN in again["description"], f"the answer lacks the reason: {again}")
         straight = json.dumps({"exception_number": again["exception_number"], "resolution": STRAIGHT})
         self.shop.service("coordinator-1", "call", "ExceptionService/ResolveException", "--json", straight)
+        # As `stockmesh upgrade` does. Below this level the coordinator erases nothing.
+        self.shop.service("coordinator-1", "call", "MemberService/RaiseFeatureLevel", "--json", '{"level": 7}')
 
     def get_invoice(self) -> None:
         details = {"name": ERIN["name"], "street": "77 Quillfeather Row", "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "GB"}
@@ -358,7 +372,7 @@ class Scene:
 
     def pages_only_in_the_copy(self) -> set[str]:
         """The copy of a file is its beginning, so a copy with no other files has no other words."""
-        copied = {one.parent.name for one in self.shop.folder.glob("backups/log/*/desk-pages/*/*")}
+        copied = {one.parent.name for one in self.shop.folder.parent.glob("backups/**/desk-pages/*/*")}
         expect(copied, "the log of pages has no copy")
         return copied - {one.name for one in self.shop.folder.glob("restore-log/desk-pages/*")}
 
@@ -387,6 +401,9 @@ def main() -> None:
     for file in (shop.folder / "business.json", shop.folder / "sample.json"):
         file.write_text(re.sub(r"\b301(?=[12]\d\b)", "302", file.read_text()))
     (shop.folder / "settings/desk.toml").write_text('[webhooks]\nprivate_hosts = ["127.0.0.1"]\n')
+    # Only a folder that is named gets a copy of the restore log.
+    (work / "backups").mkdir()
+    (shop.folder / "settings/backup.toml").write_text(f'folder = "{work / "backups"}"\n')
     with shop.up():
         scene = Scene(shop)
         for step in STEPS:
