@@ -12,6 +12,8 @@ from tests.stages.build import CARGO_TEST, PROFILE, save_dependencies
 from tests.stages.shell import digest, fail, files_in, is_chosen, need, need_copy, need_postgres, output, run, script, setting, tool, work
 
 CLIPPY = ("cargo", "clippy", "--locked", "--workspace", "--all-targets", "--", "-D", "warnings")
+# Cargo takes these only by name, even with --all-targets.
+SLOW_TESTS = ("--test", "network", "--test", "chaos")
 
 
 def stage_fmt() -> None:
@@ -87,7 +89,7 @@ def draw_seed() -> str:
     return seed
 
 
-def run_timed(*command: str) -> None:
+def run_timed(*command: str, beside_clippy: bool = False) -> None:
     """Runs tests with the seed, and keeps their output and times for the summary."""
     host = re.sub(r"[.-]", "_", output("rustc", "--print", "host-tuple").strip().upper())
     env = os.environ | {"PROPTEST_RNG_SEED": draw_seed(), f"CARGO_TARGET_{host}_RUNNER": ".ci/timed"}
@@ -96,7 +98,7 @@ def run_timed(*command: str) -> None:
             log.write(line)
             sys.stdout.buffer.write(line)
             # Clippy holds cargo's lock, so it waits for the first test.
-            if line.startswith(b"running"):
+            if beside_clippy and line.startswith(b"running"):
                 start_clippy(env)
     if tests.returncode:
         fail(f"exit status {tests.returncode}: {' '.join(command)}")
@@ -113,15 +115,17 @@ def start_clippy(env: dict[str, str]) -> None:
 
 
 def stage_test() -> None:
-    """The test command of README.md. The build leaves its times in target/cargo-timings/."""
+    """The test command of README.md, then the slow tests. The build leaves its times in target/cargo-timings/."""
     run("cargo", "test", "--locked", "--workspace", "--no-run", "--timings")
     if PROFILE == "dev":
         work("built").touch()
     run_timed("cargo", "test", "--workspace")
+    run_timed("cargo", "test", "--locked", "--workspace", *SLOW_TESTS, beside_clippy=True)
 
 
 def stage_clippy() -> None:
     run(*CLIPPY)
+    run("cargo", "clippy", "--locked", "--workspace", *SLOW_TESTS, "--", "-D", "warnings")
     if is_chosen("test"):
         save_dependencies()
 
@@ -130,6 +134,7 @@ def stage_thorough() -> None:
     """STOCKMESH_THOROUGH is set for the whole run, so stages that run anyway have their long form."""
     if not is_chosen("test"):
         run("cargo", "test", "--locked", "--workspace")
+        run("cargo", "test", "--locked", "--workspace", *SLOW_TESTS)
     if not is_chosen("demo"):
         test_books.stage_demo()
 
