@@ -271,9 +271,9 @@ async fn the_coordinator_gets_what_was_approved_and_gets_it_once() {
     orders_outlast_an_outage_and_a_crash(&mut office).await;
 
     // Without finance's costs, nothing passes as within the limit.
-    office.add_supplier("rugs", "GBP").await;
+    office.add_supplier("mats", "GBP").await;
     office.world.network.stop("finance").await.unwrap();
-    let small = json!({ "draft": draft("rugs", one("RUG-1", 100)), "submit": true });
+    let small = json!({ "draft": draft("mats", one("RUG-1", 100)), "submit": true });
     office.refuses(&office.bea, "SavePurchase", small, "finance does not answer").await;
-    assert_eq!(office.order("rugs", one("RUG-1", 600_000)).await["state"], WAITING);
+    assert_eq!(office.order("mats", one("RUG-1", 600_000)).await["state"], WAITING);
 }
