@@ -39,29 +39,6 @@ impl Once {
     }
 }
 
-/// Approval of a refund by a second person.
-#[derive(clap::Args, Clone, Debug)]
-pub struct Approval {
-    /// Refund
-    pub refund: String,
-    /// The request.
-    #[command(flatten)]
-    pub once: Once,
-}
-
-/// Rejection of a refund by a second person.
-#[derive(clap::Args, Clone, Debug)]
-pub struct Rejection {
-    /// Refund
-    pub refund: String,
-    /// Reason, kept with the refund
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub note: String,
-    /// The request.
-    #[command(flatten)]
-    pub once: Once,
-}
-
 /// Returns the options that repeat this command line as the same request; empty: no id was generated.
 #[must_use]
 pub fn drawn_options() -> String {

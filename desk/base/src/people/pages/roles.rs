@@ -1,7 +1,7 @@
 //! The roles of an account as a form: a checkbox with a sentence for each, and the sites or the channel to which it is held.
 
 use kit::web::locale::Locale;
-use kit::web::{Editor, Field, SiteDirectory, row};
+use kit::web::{Editor, Field, Icon, SiteDirectory, row};
 use maud::{Html, html};
 use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_types::{Reason, Reject};
@@ -85,8 +85,8 @@ pub fn read(editor: &Editor) -> Result<Vec<String>, Reject> {
 
 fn site_choices(locale: &Locale, editor: &Editor, word: &str, heading: &str) -> Html {
     html! {
-        details open[!ticked_sites(editor, word).is_empty()] {
-            summary { (heading) }
+        details.fold-out open[!ticked_sites(editor, word).is_empty()] {
+            summary { (heading) (Icon::DOWN) }
             p.quiet { (say::SITES_HINT) }
             div.fields role="group" aria-label=(heading) {
                 @for site in offered(editor) { (editor.field(&Field::checkbox(&format!("{word}@{site}"), &locale.site(site)))) }
