@@ -71,7 +71,7 @@ def ways_round(office: Owner, staff: Staff) -> None:
     paul.do("PaymentRunService/PreparePaymentRun", run=run)
     staff.owner.do("PaymentRunService/ApprovePaymentRun", run_id=run_id)
     post = json.dumps({"request_id": request_id(), "run_id": run_id})
-    refusal = Certified(shop, "cora", "controller").shop.service("finance", "call", "PaymentRunService/PostPaymentRun", "--json", post, succeeds=None)
+    refusal = Certified(shop, "colin", "controller").shop.service("finance", "call", "PaymentRunService/PostPaymentRun", "--json", post, succeeds=None)
     that("is posted at the desk" in refusal, f"no certificate posts a run past the desk's checks: {refusal}")
 
     def number_seen_by(person: Person) -> str:
