@@ -43,5 +43,5 @@ class ClockedLauncher(Launcher):
 
     def services(self) -> dict[str, int]:
         """The process of each service, by the name of its settings file."""
-        listed = run(["ps", "-o", "pid=,args=", "--ppid", str(self.process and self.process.pid)], {})
+        listed = run(["ps", "-ww", "-o", "pid=,args=", "--ppid", str(self.process and self.process.pid)], {})
         return {name: int(pid) for pid, name in re.findall(r"(?m)^ *(\d+) .*/config/([\w-]+)\.toml", listed)}
