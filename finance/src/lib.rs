@@ -39,6 +39,7 @@ pub mod grpc;
 mod handback;
 pub mod metrics;
 mod money;
+pub mod notes;
 mod office;
 pub mod overrides;
 mod payments;

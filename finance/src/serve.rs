@@ -43,6 +43,7 @@ use crate::grpc::{
     PaymentRuns, Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vat, Vouchers,
 };
 use crate::handback::follow_coordinator;
+use crate::notes::DeskNotes;
 use crate::payments::follow_payments;
 use crate::signing::{Signer, SigningError};
 use crate::store::{FILE_NAME, Store, StoreError, open_reader};
@@ -94,7 +95,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     let observed = Figures::new(readers.clone(), safety.clone());
     options.tokens = TokenCheck::of(config.identity_provider.as_ref())?;
     options.monitoring = config.metrics_listen.map(|listen| Monitoring { listen, observed: Arc::new(observed) });
-    let ledger = LedgerServiceServer::new(Ledger::new(readers.clone(), safety));
+    let ledger = LedgerServiceServer::new(Ledger::new(readers.clone(), safety, DeskNotes::new(&config, &security)));
     let archive = FeedArchiveServiceServer::new(Archive::new(readers.clone(), handle.clone()));
     let sales = SalesSumServiceServer::new(SalesSums(readers.clone()));
     let heads = LedgerHeadServiceServer::new(Heads::new(readers.clone(), handle.clone()));

@@ -13,11 +13,12 @@ use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_service::link::{FeedSink, FeedSource, LinkError};
-use stockmesh_types::{FeedId, Reason, Reject};
+use stockmesh_types::{FeedId, NodeId, Reason, Reject};
 use tokio::sync::watch;
 
 use crate::actor::NodeHandle;
 use crate::engine::decode_entry;
+use crate::recipients::Recipients;
 use crate::tail::{FeedTail, Found};
 use crate::writer::{StoreGone, WriterHandle};
 
@@ -26,13 +27,21 @@ use crate::writer::{StoreGone, WriterHandle};
 pub struct NodeFeed {
     tail: Arc<FeedTail>,
     store: WriterHandle,
+    /// Has the words of the node's sealed entries.
+    notes: Option<(NodeId, Recipients)>,
 }
 
 impl NodeFeed {
     /// Of a node.
     #[must_use]
     pub fn new(node: &NodeHandle, store: WriterHandle) -> Self {
-        Self { tail: Arc::clone(node.tail()), store }
+        Self { tail: Arc::clone(node.tail()), store, notes: None }
+    }
+
+    /// Sends the entries of earlier releases [as they were typed](Recipients::as_typed).
+    #[must_use]
+    pub fn with_notes(self, node: &NodeId, notes: Option<Recipients>) -> Self {
+        Self { notes: notes.map(|notes| (node.clone(), notes)), ..self }
     }
 
     async fn hash_of(&self, seq: u64) -> Result<Option<Vec<u8>>, LinkError> {
@@ -76,7 +85,8 @@ impl FeedSource for NodeFeed {
             );
             return Err(Reject::new(Reason::FeedGap, message).into());
         }
-        Ok(entries)
+        let Some((node, notes)) = &self.notes else { return Ok(entries) };
+        notes.as_typed(node.clone(), entries).await.map_err(|error| LinkError::Fault(error.to_string()))
     }
 
     async fn acknowledged(&self, peer: &str, cursor: Head) -> Result<(), LinkError> {

@@ -113,9 +113,11 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     let (mut hosted, mut stores, mut logs) = (BTreeMap::new(), Vec::new(), Vec::new());
     for (n, settings) in config.nodes.iter().enumerate() {
         let log = config.restore_log.as_ref().map(|root| open_log(root, &settings.id)).transpose()?;
-        let started = start_node(&config, settings, log.clone(), &arbiters[n % arbiters.len()].handle())
-            .await
-            .with_context(|| format!("node {}", settings.id))?;
+        let recipients = open_recipients(&config, settings, &security)?;
+        let started =
+            start_node(&config, settings, log.clone(), recipients.clone(), &arbiters[n % arbiters.len()].handle())
+                .await
+                .with_context(|| format!("node {}", settings.id))?;
         let peers = Links::default();
         let recovery = Arc::new(Recovery::default());
         let linking = Linking {
@@ -124,6 +126,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
             node: started.node.clone(),
             store: started.store.clone(),
             marked: started.marked,
+            recipients: recipients.clone(),
             security: security.clone(),
             stopping: stopping.clone(),
         };
@@ -136,7 +139,12 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
         }
         links.spawn(follow(linking, Arc::clone(&recovery), Arc::clone(&peers), driven));
         stores.push(started.thread);
-        let recipients = recipients_of(&config, settings, &started.node, &security, &stopping, &mut links)?;
+        if let Some(recipients) = recipients.clone() {
+            let (node, id) = (started.node.clone(), settings.id.clone());
+            links.spawn(recipients::follow_labels(recipients.clone(), id.clone(), stopping.clone()));
+            let fetching = recipients::Fetching { node, id, desk: desk_of(&config, &security), recipients };
+            links.spawn(recipients::follow(fetching, stopping.clone()));
+        }
         let badges = badges_of(&config, settings, &security, &stopping, &mut links)?;
         let prices = prices::start(&config, settings, &group, &security, &stopping, &mut links)?;
         let items = items_of(&config, settings, &security, &stopping, &mut links)?;
@@ -170,7 +178,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
         let network = (!config.coordinator.is_empty()).then(ask);
         let floor = Floor::new(settings, &config.nodes, &config.data_dir, api, routes.clone(), network)?;
         logs.iter().try_for_each(|(node, log)| floor.log_receipts(node, log))?;
-        let desk = || Cluster::new(Dialer::of(PrincipalKind::Desk, &security), config.desk.clone(), ASK_DESK);
+        let desk = || desk_of(&config, &security);
         let floor = floor.with_desk((!config.desk.is_empty()).then(desk));
         links.spawn(floor::start(floor, stopping.clone()).await?);
     } else {
@@ -203,33 +211,28 @@ fn group_settings(
 /// Opens the directory of sites, and starts fetching it from the desk.
 fn sites_of(config: &Config, security: &Security, stopping: &watch::Receiver<bool>, links: &mut JoinSet<()>) -> Sites {
     let Some(first) = config.nodes.first().filter(|_| !config.desk.is_empty()) else { return Sites::default() };
-    let desk = Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK);
+    let desk = desk_of(config, security);
     let sites = Sites::open(&config.data_dir, desk);
     links.spawn(sites.clone().follow(first.id.clone(), stopping.clone()));
     sites
 }
 
-/// Opens the recipients of a node's orders, and starts fetching them from the desk. A node without a desk keeps none.
-fn recipients_of(
+fn desk_of(config: &Config, security: &Security) -> Cluster {
+    Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK)
+}
+
+/// Opens the recipients of a node's orders. A node without a desk keeps none.
+fn open_recipients(
     config: &Config,
     settings: &NodeSettings,
-    node: &NodeHandle,
     security: &Security,
-    stopping: &watch::Receiver<bool>,
-    links: &mut JoinSet<()>,
 ) -> anyhow::Result<Option<Recipients>> {
     let file = Folder::new(&config.data_dir, &settings.id).recipients;
     if config.desk.is_empty() {
         side_file::remove(&file)?;
         return Ok(None);
     }
-    let desk = Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK);
-    let recipients = Recipients::open(&file)?.with_desk(&desk);
-    links.spawn(recipients::follow_labels(recipients.clone(), settings.id.clone(), stopping.clone()));
-    let fetching =
-        recipients::Fetching { node: node.clone(), id: settings.id.clone(), desk, recipients: recipients.clone() };
-    links.spawn(recipients::follow(fetching, stopping.clone()));
-    Ok(Some(recipients))
+    Ok(Some(Recipients::open(&file)?.with_desk(&desk_of(config, security))))
 }
 
 /// Opens the badges of a node's staff, and starts fetching them from the desk. A node without a desk has none.
@@ -246,7 +249,7 @@ fn badges_of(
         return Ok(Badges::default());
     }
     let badges = Badges::open(&file)?;
-    let desk = Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK);
+    let desk = desk_of(config, security);
     let fetching = badges::Fetching { id: settings.id.clone(), desk, badges: badges.clone() };
     links.spawn(badges::follow(fetching, stopping.clone()));
     Ok(badges)
@@ -264,7 +267,7 @@ fn items_of(
         return Ok(SiteItems::default());
     }
     let items = SiteItems::open(&Folder::new(&config.data_dir, &settings.id).items)?;
-    let desk = Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK);
+    let desk = desk_of(config, security);
     let wants_pictures = config.floor.is_some();
     let fetching = items::Fetching { id: settings.id.clone(), desk, items: items.clone(), wants_pictures };
     links.spawn(items::follow(fetching, stopping.clone()));
@@ -282,7 +285,7 @@ fn with_gift_cards(
     if config.desk.is_empty() {
         return api;
     }
-    let cards = GiftCards::at(Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK));
+    let cards = GiftCards::at(desk_of(config, security));
     for (id, hosted) in api.nodes() {
         links.spawn(cards.clone().follow(id.clone(), hosted.node.clone(), stopping.clone()));
     }
@@ -306,7 +309,7 @@ fn take_decisions(
     let following = decisions::Following {
         node: node.clone(),
         api: api.clone(),
-        desk: Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), ASK_DESK),
+        desk: desk_of(config, security),
         security: security.clone(),
         tokens,
         decisions: Decisions::open(&Folder::new(&config.data_dir, node).decisions)?,
@@ -360,6 +363,7 @@ async fn start_node(
     config: &Config,
     settings: &NodeSettings,
     log: Option<RestoreLog>,
+    recipients: Option<Recipients>,
     arbiter: &actix::ArbiterHandle,
 ) -> anyhow::Result<Started> {
     let identity = Identity { group: config.group, node: settings.id.clone(), epoch: FIRST_EPOCH };
@@ -372,7 +376,11 @@ async fn start_node(
         enlarge_segments(&folder)?;
         // The marker stands beside the store's folder, so that a copy of the folder does not bring it along.
         let (mut marker, mark) = MarkerFile::open(&folder.marker)?;
-        let store: Arc<dyn Store> = Arc::new(SledStore::open(&folder.store)?);
+        let mut store = SledStore::open(&folder.store)?;
+        if let Some(recipients) = recipients {
+            store = recipients.move_old_words(&identity.node, &folder, store)?;
+        }
+        let store: Arc<dyn Store> = Arc::new(store);
         let mut opened = open(Arc::clone(&store), identity, policy, mark)?;
         let (Opened::Ready(engine) | Opened::Recovering(engine, _)) = &mut opened;
         engine.set_site_policy(site_policy);
@@ -449,6 +457,7 @@ struct Linking {
     node: NodeHandle,
     store: WriterHandle,
     marked: Option<Mark>,
+    recipients: Option<Recipients>,
     security: Security,
     stopping: watch::Receiver<bool>,
 }
@@ -541,10 +550,10 @@ impl Linking {
     }
 
     async fn spawn(&self, links: &mut JoinSet<()>, wanted: Wanted) -> anyhow::Result<Vec<PeerLinks>> {
-        let Self { config, id, node, store, marked: _, security, stopping } = self;
+        let Self { config, id, node, store, marked: _, recipients, security, stopping } = self;
         let incarnation = node.read(|view| Ok(view.state.meta().incarnation.0)).await?;
         let hello = HelloInfo { group: config.group.0, incarnation };
-        let source = Arc::new(NodeFeed::new(node, store.clone()));
+        let source = Arc::new(NodeFeed::new(node, store.clone()).with_notes(id, recipients.clone()));
         let mut found = Vec::new();
         for (kind, peer, addresses, pulled, pushed) in [
             (

@@ -79,8 +79,12 @@ async fn for_accountant(cluster: &Cluster, args: AccountantArgs, output: OutputF
     let table = files::table(&accounts, &accountant::COLUMNS)?;
     let map = accountant::AccountMap::read(&table).map_err(|faults| FileError::wrong(&accounts, faults))?;
     let month = period.to_string();
-    let request =
-        wire::ListJournalEntriesRequest { entity: entity.clone(), period: month.clone(), ..Default::default() };
+    let request = wire::ListJournalEntriesRequest {
+        entity: entity.clone(),
+        period: month.clone(),
+        with_notes: true,
+        ..Default::default()
+    };
     let (mut bookings, mut codes, mut last) = (accountant::Bookings::new(&map), BTreeSet::new(), after);
     gather(usize::MAX, String::new(), async |page_size, page_token| {
         let asked = wire::ListJournalEntriesRequest { page_size, page_token, ..request.clone() };

@@ -23,7 +23,7 @@ use stockmesh_service::text::blanked;
 use stockmesh_types::{BusinessDate, FeedId};
 
 use super::plain::{entity_parts, lines, order_of};
-use super::{ExportError, Pieces, each_entry};
+use super::{ExportError, Pieces, ShowNotes, each_entry};
 use crate::money::decimal;
 use crate::store::Reader;
 
@@ -38,6 +38,7 @@ option \"tolerance_multiplier\" \"0\"
 
 pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
     reader: &Reader,
+    show: ShowNotes<'_>,
     entity: &str,
     pieces: &mut Pieces<F>,
 ) -> Result<(), ExportError> {
@@ -59,7 +60,7 @@ pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
         pieces.push(&format!("{first} open {name} {}\n", currencies.join(",")))?;
     }
     pieces.push("\n")?;
-    each_entry(reader, |entry| match parts.get(&entry.entity) {
+    each_entry(reader, show, |entry| match parts.get(&entry.entity) {
         Some(part) => pieces.push(&transaction(entry, part)),
         None => Ok(()),
     })?;

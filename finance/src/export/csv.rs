@@ -2,7 +2,7 @@
 
 use stockmesh_service::text::csv_field;
 
-use super::{ExportError, Pieces, each_entry};
+use super::{ExportError, Pieces, ShowNotes, each_entry};
 use crate::money::decimal;
 use crate::store::Reader;
 
@@ -11,11 +11,12 @@ account,currency,debit,credit,node,item,channel,order,jurisdiction,tax_rate_ppm,
 
 pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
     reader: &Reader,
+    show: ShowNotes<'_>,
     entity: &str,
     pieces: &mut Pieces<F>,
 ) -> Result<(), ExportError> {
     pieces.push(HEADER)?;
-    each_entry(reader, |entry| {
+    each_entry(reader, show, |entry| {
         if !entity.is_empty() && entry.entity != entity {
             return Ok(());
         }

@@ -17,7 +17,7 @@ use stockmesh_service::text::blanked;
 use stockmesh_types::Currency;
 
 use super::plain::{entity_parts, lines, order_of};
-use super::{ExportError, Pieces, each_entry};
+use super::{ExportError, Pieces, ShowNotes, each_entry};
 use crate::money::decimal;
 use crate::store::Reader;
 
@@ -29,6 +29,7 @@ const HEADER: &str = "\
 
 pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
     reader: &Reader,
+    show: ShowNotes<'_>,
     entity: &str,
     pieces: &mut Pieces<F>,
 ) -> Result<(), ExportError> {
@@ -47,7 +48,7 @@ pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
     }
     pieces.push("\n")?;
     let Some((_, last)) = reader.posting_dates()? else { return Ok(()) };
-    each_entry(reader, |entry| match parts.get(&entry.entity) {
+    each_entry(reader, show, |entry| match parts.get(&entry.entity) {
         Some(part) => pieces.push(&transaction(entry, part)),
         None => Ok(()),
     })?;

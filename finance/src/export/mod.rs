@@ -41,6 +41,9 @@ pub enum ExportError {
     ReaderGone,
 }
 
+/// Replaces the references to typed words in some texts.
+pub type ShowNotes<'a> = &'a dyn Fn(Vec<&mut String>) -> Result<(), Reject>;
+
 /// Collects text and hands it over in pieces.
 struct Pieces<F> {
     text: String,
@@ -64,10 +67,15 @@ impl<F: FnMut(Vec<u8>) -> Result<(), ExportError>> Pieces<F> {
 }
 
 /// Visits every entry of the books, oldest first. Only one chunk of entries is in memory at a time.
-fn each_entry(reader: &Reader, mut write: impl FnMut(&Entry) -> Result<(), ExportError>) -> Result<(), ExportError> {
+fn each_entry(
+    reader: &Reader,
+    show: ShowNotes<'_>,
+    mut write: impl FnMut(&Entry) -> Result<(), ExportError>,
+) -> Result<(), ExportError> {
     let mut after = 0;
     loop {
-        let page = reader.entries(after, CHUNK, &EntryFilter::default())?;
+        let mut page = reader.entries(after, CHUNK, &EntryFilter::default())?;
+        show(page.rows.iter_mut().map(|entry| &mut entry.description).collect())?;
         for entry in &page.rows {
             after = entry.number;
             write(entry)?;
@@ -101,6 +109,7 @@ fn in_file<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
 /// See [`ExportError`].
 pub fn export(
     reader: &Reader,
+    show: ShowNotes<'_>,
     format: ExportFormat,
     entity: &str,
     send: impl FnMut(Vec<u8>) -> Result<(), ExportError>,
@@ -112,11 +121,11 @@ pub fn export(
             return Err(Reject::new(Reason::UnknownEntity, message).field("entity").into());
         }
         match format {
-            ExportFormat::Beancount => beancount::write(reader, entity, &mut pieces)?,
-            ExportFormat::Csv => csv::write(reader, entity, &mut pieces)?,
-            ExportFormat::Hledger => hledger::write(reader, entity, &mut pieces)?,
-            ExportFormat::Parquet => in_file(&mut pieces, |file| parquet::write(reader, entity, file))?,
-            ExportFormat::Xlsx => in_file(&mut pieces, |file| xlsx::write(reader, entity, file))?,
+            ExportFormat::Beancount => beancount::write(reader, show, entity, &mut pieces)?,
+            ExportFormat::Csv => csv::write(reader, show, entity, &mut pieces)?,
+            ExportFormat::Hledger => hledger::write(reader, show, entity, &mut pieces)?,
+            ExportFormat::Parquet => in_file(&mut pieces, |file| parquet::write(reader, show, entity, file))?,
+            ExportFormat::Xlsx => in_file(&mut pieces, |file| xlsx::write(reader, show, entity, file))?,
             ExportFormat::Unspecified => {
                 let message = "say which format: beancount, hledger, csv, parquet or xlsx";
                 return Err(Reject::new(Reason::UnspecifiedEnum, message).field("format").into());

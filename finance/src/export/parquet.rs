@@ -12,7 +12,7 @@ use parquet::schema::parser::parse_message_type;
 use stockmesh_finance_core::Entry;
 use stockmesh_types::BusinessDate;
 
-use super::{ExportError, each_entry};
+use super::{ExportError, ShowNotes, each_entry};
 use crate::store::Reader;
 
 /// Columns, in the order in which [`Columns::write`] writes them. Amounts are minor units: `currency_digits` says how many digits
@@ -125,12 +125,12 @@ fn column<T: DataType>(group: &mut SerializedRowGroupWriter<'_, File>, values: &
 }
 
 /// Writes the postings of an entity, or of all when it is empty, to a file.
-pub(super) fn write(reader: &Reader, entity: &str, file: File) -> Result<(), ExportError> {
+pub(super) fn write(reader: &Reader, show: ShowNotes<'_>, entity: &str, file: File) -> Result<(), ExportError> {
     let schema = Arc::new(parse_message_type(SCHEMA)?);
     let properties = WriterProperties::builder().set_compression(Compression::SNAPPY).build();
     let mut writer = SerializedFileWriter::new(file, schema, Arc::new(properties))?;
     let mut columns = Columns::default();
-    each_entry(reader, |entry| {
+    each_entry(reader, show, |entry| {
         if entity.is_empty() || entry.entity == entity {
             columns.push(entry);
             if columns.len() >= GROUP {

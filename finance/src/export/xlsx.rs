@@ -6,7 +6,7 @@ use std::fs::File;
 use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 use stockmesh_types::Currency;
 
-use super::{ExportError, each_entry};
+use super::{ExportError, ShowNotes, each_entry};
 use crate::store::{Cell, Reader};
 
 /// The format's limit on rows per sheet, excluding the heading.
@@ -91,7 +91,7 @@ fn query(
 }
 
 /// Writes the workbook of an entity, or of all when it is empty, to a file.
-pub(super) fn write(reader: &Reader, entity: &str, file: File) -> Result<(), ExportError> {
+pub(super) fn write(reader: &Reader, show: ShowNotes<'_>, entity: &str, file: File) -> Result<(), ExportError> {
     let mut workbook = Workbook::new();
     let titles = ["entity", "currency", "account", "debit", "credit", "balance"];
     let sql = "SELECT entity, currency, account, debit_minor, credit_minor, balance_minor FROM trial_balance";
@@ -121,7 +121,7 @@ pub(super) fn write(reader: &Reader, entity: &str, file: File) -> Result<(), Exp
     ];
     let mut sheet = Sheet::new(workbook.add_worksheet_with_constant_memory()?, "Journal", &titles)?;
     let mut left_out = 0_u64;
-    each_entry(reader, |entry| {
+    each_entry(reader, show, |entry| {
         if !entity.is_empty() && entry.entity != entity {
             return Ok(());
         }

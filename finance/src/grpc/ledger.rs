@@ -26,6 +26,7 @@ use super::wire::{self, next_token};
 use crate::arrivals::Standing;
 use crate::differences::differences;
 use crate::export::{ExportError, export};
+use crate::notes::DeskNotes;
 use crate::store::{EntryFilter, PostingFilter, Reader, StockFilter, StockRow, open_reader};
 
 /// Most concurrent exports. More are refused, because an export lasts as long as its client takes to read it.
@@ -40,6 +41,7 @@ const PIECE_LIMIT: Duration = Duration::from_secs(30);
 pub struct Ledger {
     readers: Readers,
     safety: Safety,
+    notes: DeskNotes,
     exports: Arc<Semaphore>,
     piece_limit: Duration,
 }
@@ -47,8 +49,8 @@ pub struct Ledger {
 impl Ledger {
     /// Over the books.
     #[must_use]
-    pub fn new(readers: Readers, safety: Safety) -> Self {
-        Self { readers, safety, exports: Arc::new(Semaphore::new(EXPORTS)), piece_limit: PIECE_LIMIT }
+    pub fn new(readers: Readers, safety: Safety, notes: DeskNotes) -> Self {
+        Self { readers, safety, notes, exports: Arc::new(Semaphore::new(EXPORTS)), piece_limit: PIECE_LIMIT }
     }
 }
 
@@ -133,6 +135,7 @@ impl LedgerService for Ledger {
         let (from, to) = day_range(&asked.from_date, &asked.to_date, "")?;
         self.readers.check_entity(&asked.entity).await?;
         let (order, node) = (asked.order_id.clone(), asked.node.clone().unwrap_or_default());
+        let with_notes = asked.with_notes;
         let read = move |reader: &Reader| {
             let page = reader.journal(after, size, &EntryFilter { period, from, to, ..entry_filter(&asked) })?;
             // Documents of tills are no orders, and have entries.
@@ -140,12 +143,16 @@ impl LedgerService for Ledger {
             let is_known = !page.entries.is_empty() || !reader.entries(0, 1, &about)?.rows.is_empty();
             Ok((page, is_known))
         };
-        let (page, is_known) = self.readers.read(read).await?;
+        let (mut page, is_known) = self.readers.read(read).await?;
         if !is_known {
             self.readers.check_order(&order).await?;
         }
         if page.entries.is_empty() {
             self.readers.check_node(&node).await?;
+        }
+        if with_notes {
+            let texts = page.entries.iter_mut().map(|entry| &mut entry.description).collect();
+            self.notes.show_in(texts).await.map_err(refused)?;
         }
         Ok(Response::new(ListJournalEntriesResponse {
             entries: page.entries.into_iter().map(wire::entry).collect(),
@@ -236,10 +243,12 @@ impl LedgerService for Ledger {
         })?;
         let (pieces, stream) = mpsc::channel(PIECES + 1);
         let (path, limit, runtime) = (self.readers.path(), self.piece_limit, tokio::runtime::Handle::current());
+        let notes = self.notes.clone();
         tokio::task::spawn_blocking(move || {
             let _permit = permit;
+            let show = |texts: Vec<&mut String>| runtime.block_on(notes.show_in(texts));
             let sent = open_reader(&path).map_err(ExportError::from).and_then(|reader| {
-                export(&reader, format, &entity, |piece| {
+                export(&reader, &show, format, &entity, |piece| {
                     let data = Bytes::from(piece).into();
                     runtime.block_on(hand_over(&pieces, ExportLedgerResponse { data }, limit))
                 })

@@ -50,7 +50,7 @@ fn keep(dir: &Path, facts: &[Sent], batch: usize, restart: usize) {
 
 fn exported(dir: &Path, format: ExportFormat) -> String {
     let mut bytes = Vec::new();
-    export(&open_reader(dir).unwrap(), format, "", |piece| {
+    export(&open_reader(dir).unwrap(), &|_| Ok(()), format, "", |piece| {
         bytes.extend(piece);
         Ok(())
     })

@@ -61,7 +61,7 @@ fn write_exports(dir: &Path, to: &Path) {
         ("books.xlsx", ExportFormat::Xlsx),
     ] {
         let mut bytes = Vec::new();
-        export(&reader, format, "", |piece| {
+        export(&reader, &|_| Ok(()), format, "", |piece| {
             bytes.extend(piece);
             Ok(())
         })

@@ -132,6 +132,7 @@ impl Change {
             | Key::Moving { .. }
             | Key::Handheld(_)
             | Key::Warehouse(_)
+            | Key::WordsMoved
             | Key::RefusedStep(_) => return Ok(None),
             Key::Meta => Self::Meta(Meta::decode(value)?),
             Key::Item(item) => Self::Item(item.clone(), read(value)?),

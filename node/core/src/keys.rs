@@ -29,6 +29,7 @@
 //! | `z` | 8, handheld text | number of the last step that the node took of a handheld (the shell's) |
 //! | `z` | 9, number u64 | a step of a handheld that was refused, and waits for a person (the shell's) |
 //! | `z` | 10, name text | equipment, a trolley's batch, an item's pick bin (the shell's) |
+//! | `z` | 11 | nothing: the words of earlier releases have left the store (the shell's) |
 //!
 //! Numbers are big-endian, so that keys sort as their values do. Texts never hold a 0 byte: their alphabets exclude it.
 //!
@@ -107,6 +108,8 @@ pub enum Key {
     RefusedStep(u64),
     /// A record of picking to totes.
     Warehouse(String),
+    /// The store has references in place of the typed words of earlier releases.
+    WordsMoved,
 }
 
 impl Key {
@@ -145,6 +148,7 @@ impl Key {
             Self::Handheld(name) => joined(b'z', &[&[8], name.as_bytes()]),
             Self::RefusedStep(number) => joined(b'z', &[&[9], &number.to_be_bytes()]),
             Self::Warehouse(name) => joined(b'z', &[&[10], name.as_bytes()]),
+            Self::WordsMoved => vec![b'z', 11],
         }
     }
 
@@ -216,6 +220,7 @@ impl Key {
                     8 => Self::Handheld(text(rest)?.to_owned()),
                     9 => Self::RefusedStep(u64::from_be_bytes(rest.try_into().ok()?)),
                     10 => Self::Warehouse(text(rest)?.to_owned()),
+                    11 if rest.is_empty() => Self::WordsMoved,
                     _ => return None,
                 }
             }
@@ -305,6 +310,7 @@ mod tests {
             "[a-z]{1,11}/[a-z0-9-]{1,20}".prop_map(Key::Consumer),
             Just(Key::Checkpoint),
             Just(Key::Recovery),
+            Just(Key::WordsMoved),
             stock_key().prop_map(Key::CheckpointCell),
             (any::<u32>(), any::<u64>(), any::<u32>()).prop_map(|(incarnation, log_index, n)| {
                 Key::CheckpointWork(AllocationId { incarnation: Incarnation(incarnation), log_index, n })

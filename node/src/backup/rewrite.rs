@@ -54,19 +54,25 @@ pub fn enlarge_segments(folder: &Folder) -> Result<(), BackupError> {
     if folder.is_empty()? || segment_bytes(&folder.store)? == SEGMENT_BYTES {
         return Ok(());
     }
-    let before_bytes = bytes_of(&folder.store);
-    let needed_bytes = before_bytes + 4 * SEGMENT_BYTES as u64 + space::LOW_WATER_BYTES;
-    let free_bytes = space::disk(folder.data.clone())()?;
-    let store = folder.store.display();
-    if free_bytes < needed_bytes {
-        tracing::error!(%store, free_bytes, needed_bytes,
-            "no room on the disk to write the store anew: a power cut may damage it until you free some and restart the node");
+    if !has_room(folder, "a power cut may damage it")? {
         return Ok(());
     }
-    tracing::info!(%store, bytes = before_bytes, "the store of an earlier build is written anew: this may take a minute");
+    let store = folder.store.display();
+    tracing::info!(%store, bytes = bytes_of(&folder.store), "the store of an earlier build is written anew: this may take a minute");
     let keys = rewrite(folder, |_| {})?;
     tracing::info!(%store, keys, bytes = bytes_of(&folder.store), "the store was written anew");
     Ok(())
+}
+
+/// Whether the disk has room for a copy of the store. If not, logs the `risk` of going on without.
+pub(crate) fn has_room(folder: &Folder, risk: &str) -> Result<bool, BackupError> {
+    let needed_bytes = bytes_of(&folder.store) + 4 * SEGMENT_BYTES as u64 + space::LOW_WATER_BYTES;
+    let free_bytes = space::disk(folder.data.clone())()?;
+    if free_bytes < needed_bytes {
+        tracing::error!(store = %folder.store.display(), free_bytes, needed_bytes,
+            "no room on the disk to write the store anew: {risk} until you free some and restart the node");
+    }
+    Ok(free_bytes >= needed_bytes)
 }
 
 fn read_step(store: &SledStore, from: &[u8]) -> Result<Batch, BackupError> {

@@ -34,6 +34,7 @@ pub use migrate::FORMAT;
 pub(crate) use moving::{BLOCK, moving};
 pub use overlay::Overlay;
 pub use recover::{Beginning, RecoveryValue, opened_ms, sealed_seq};
+pub(crate) use retention::CheckpointValue;
 use retention::Retention;
 pub use retention::{Consumer, TRIM_STEP};
 pub use verify::{Verification, Verified, verify_stopped};

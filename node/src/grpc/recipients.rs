@@ -50,7 +50,7 @@ impl NodeApi {
         router.layer(from_fn_with_state(Notes { files, is_for_pages }, notes::show))
     }
 
-    /// The recipient of an order. While units remain to ship, waits briefly for the desk's answer.
+    /// The recipient of an order. Waits briefly for the desk's answer while units remain to ship, and if a restore has lost the recipient.
     pub(super) async fn recipient<T>(
         &self,
         request: &Request<T>,
@@ -63,9 +63,12 @@ impl NodeApi {
         if waits {
             return recipients.awaited(order).await.map_err(|error| internal(&error));
         }
-        let mut known = recipients.known(vec![order.to_string()]).await.map_err(|error| internal(&error))?;
-        // Nobody will say any more: it was done long ago, or is a transfer.
-        Ok(known.pop().filter(|known| *known != Known::NotYet).unwrap_or(Known::Nobody))
+        let mut known = recipients.known(vec![order.to_string()]).await.map_err(|error| internal(&error))?.pop();
+        if known == Some(Known::NotYet) && !order.as_str().starts_with("transfer/") {
+            known = Some(recipients.awaited(order).await.map_err(|error| internal(&error))?);
+        }
+        // The paper can do without.
+        Ok(known.filter(|known| *known != Known::NotYet).unwrap_or(Known::Nobody))
     }
 
     /// The code that the desk sends to a pickup's customer. Used when the request names no code.

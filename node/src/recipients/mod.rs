@@ -16,6 +16,7 @@ mod file;
 mod kept_labels;
 mod labels;
 pub(crate) mod notes;
+mod old_words;
 
 use std::path::Path;
 use std::sync::Arc;

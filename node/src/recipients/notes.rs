@@ -10,10 +10,10 @@ use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use prost::Message as _;
-use rusqlite::{OptionalExtension as _, params};
+use rusqlite::{Connection, OptionalExtension as _, params};
 use stockmesh_node_core::command::Command;
 use stockmesh_proto::desk::v1::{FetchRecipientsResponse, SiteNote};
-use stockmesh_proto::feed::v1::{CashReason, RefundDetails};
+use stockmesh_proto::feed::v1::RefundDetails;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::notes::{self, AT_ONCE, ERASED, NoteSource, PREFIX, Words};
 use stockmesh_service::request::new_request_id;
@@ -38,11 +38,15 @@ const UNKNOWN: &str = "…";
 
 type Outcome<T> = Result<T, RecipientsError>;
 
+/// One word is a document's number, by which programs find it.
+pub(super) fn is_worded(reference: &str) -> bool {
+    reference.contains([' ', '@'])
+}
+
 /// A command's words, and the order or sale with whose customer they are erased.
 pub(crate) fn words_of<'a>(command: &'a mut Command, node: &NodeId) -> Option<(&'a mut String, String)> {
     let of_refund = |details: &'a mut Option<RefundDetails>| details.as_mut().map(|it| &mut it.override_reason);
-    // One word is a document's number, by which programs find it.
-    let typed = |reference: &'a mut String| reference.contains([' ', '@']).then_some((reference, String::new()));
+    let typed = |reference: &'a mut String| is_worded(reference).then_some((reference, String::new()));
     Some(match command {
         Command::VoidSale(it) => (&mut it.reason, format!("{node}/{}", it.sale.sale_id)),
         Command::ReturnAtCounter(it) => (of_refund(&mut it.terms.details)?, format!("{}/{}", it.sale_node, it.sale_id)),
@@ -54,10 +58,7 @@ pub(crate) fn words_of<'a>(command: &'a mut Command, node: &NodeId) -> Option<(&
             (&mut it.reason, it.order_id.to_string())
         }
         Command::ResolveException(it) => (&mut it.resolution, format!("{node}/exception/{}", it.exception)),
-        // The note of other cash is the text of its booking, which finance's exports need.
-        Command::MoveCash(it) if matches!(it.reason, CashReason::Float | CashReason::Safe) => {
-            (&mut it.note, String::new())
-        }
+        Command::MoveCash(it) => (&mut it.note, String::new()),
         Command::RejectRefund(it) => (&mut it.note, String::new()),
         Command::ReviewCount(it) => (&mut it.note, String::new()),
         Command::CancelCount(it) => (&mut it.note, String::new()),
@@ -81,16 +82,32 @@ impl File {
         }
         // Without dashes, because pages hide such ids.
         let note = SiteNote { reference: format!("{PREFIX}{}", new_request_id().replace('-', "")), subject, text };
-        let details = self.key.seal(note.encode_to_vec())?;
-        // Nobody else has the words yet.
-        connection.pragma_update(None, "synchronous", "FULL")?;
-        let stored = connection
-            .execute("INSERT INTO note VALUES (?1, ?2, ?3, 1, NULL)", params![note.reference, digest, details]);
-        connection.pragma_update(None, "synchronous", "NORMAL")?;
-        Ok(stored.map(|_| note.reference)?)
+        self.insert_notes(&connection, std::slice::from_ref(&note), Some(&digest))?;
+        Ok(note.reference)
     }
 
-    fn note(&self, reference: &str) -> Outcome<Option<SiteNote>> {
+    /// Stores those notes that are new, and syncs them, because nobody else has their words yet.
+    pub(super) fn insert_notes(
+        &self,
+        connection: &Connection,
+        notes: &[SiteNote],
+        digest: Option<&[u8]>,
+    ) -> Outcome<()> {
+        let insert = || {
+            let transaction = connection.unchecked_transaction()?;
+            for note in notes {
+                let row = params![note.reference, digest, self.key.seal(note.encode_to_vec())?];
+                transaction.execute("INSERT OR IGNORE INTO note VALUES (?1, ?2, ?3, 1, NULL)", row)?;
+            }
+            transaction.commit()
+        };
+        connection.pragma_update(None, "synchronous", "FULL")?;
+        let inserted = insert();
+        connection.pragma_update(None, "synchronous", "NORMAL")?;
+        Ok(inserted?)
+    }
+
+    pub(super) fn note(&self, reference: &str) -> Outcome<Option<SiteNote>> {
         let sql = "SELECT details FROM note WHERE reference = ?1";
         let details = self.connection().query_row(sql, [reference], |row| row.get::<_, Option<Vec<u8>>>(0));
         Ok(details.optional()?.flatten().and_then(|details| self.key.open(&details)))

@@ -13,6 +13,7 @@ mod handhelds;
 mod host;
 mod items;
 mod migration;
+mod old_words;
 mod power;
 mod random_histories;
 mod recovering;

@@ -7,6 +7,7 @@ desk's encrypted rows are read through its pages and methods.
 """
 
 import argparse
+import csv
 import email
 import gzip
 import hmac
@@ -50,10 +51,10 @@ ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather
 ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
 MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
 PAGES_WITH_WORDS = [MOVEMENTS, "/counts", "/journal"]
-# Sent straight to the coordinator, whose older files keep it.
+# Sent straight to the coordinator, so it enters the Raft log.
 STRAIGHT = "Okafor, Amara rang"
-# The text of a booking, which is plain in the site's feed.
-PETTY_CASH, OF_PETTY_CASH = 'Taxi for "Okafor Amara"', "taxi for .{1,6}okafor"
+# The text of a booking.
+PETTY_CASH = 'Taxi for "Erin Zabriskie"'
 
 
 def decrypted(backup: bytes) -> bytes:
@@ -253,10 +254,27 @@ class Scene:
         # The site keeps a refused step.
         expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
         self.owner.wait_for(PETTY_CASH, "/journal")
-        expect(any("books.sqlite" in one for one in self.places(OF_PETTY_CASH)), "finance lacks the purpose of petty cash")
-        self.owner.load("/journal?export=csv")
-        expect(b'Taxi for ""Okafor Amara""' in self.owner.file, "the export lacks the note")
+        expect(not (found := [one for one in self.places("taxi for") if "finance" in one]), f"the books have the words: {found}")
+        expect(all(PETTY_CASH in text for text in self.exported_cash_notes()), "an export lacks the note")
         eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides"))
+
+    def exported_cash_notes(self) -> list[str]:
+        """The text of the petty cash's booking in the desk's export, finance's, and the file for an accountant."""
+
+        def booking(table: str) -> dict[str, str]:
+            rows = [row for row in csv.DictReader(io.StringIO(table)) if re.search(r"Taxi|\[erased]|desk-note", str(row.values()))]
+            expect(rows, f"no booking of petty cash in {table[-2000:]}")
+            return {name.lower(): value for name, value in rows[0].items()}
+
+        self.owner.load("/journal?export=csv")
+        with tempfile.TemporaryDirectory() as folder:
+            file, accounts = Path(folder, "export.csv"), Path(folder, "accounts.csv")
+            self.shop.service("finance", "export", "--format", "csv", "--out", str(file))
+            entry = booking(file.read_text())
+            accounts.write_text("account,code\nAssets,1000\nLiabilities,2000\nEquity,3000\nIncome,4000\nExpenses,5000\n")
+            month = ("--entity", entry["entity"], "--period", entry["posting_date"][:7], "--currency", "GBP")
+            self.shop.service("finance", "accountant", "xero", *month, "--accounts", str(accounts), "--out", str(file))
+            return [row["description"] for row in (booking(self.owner.file.decode()), entry, booking(file.read_text()))]
 
     def decide_for_the_site(self) -> None:
         count = {"scope": {"stock_keys": [{"item": "TEE-NAVY-L"}]}, "reference": "Erin Zabriskie says one is missing"}
@@ -358,12 +376,11 @@ class Scene:
             self.erase(customer)
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody))
-        older = re.compile(r"(data|restore-log)/coordinator-")
-        eventually("the coordinator's own words", lambda: [one for one in self.places(STRAIGHT.lower()) if not older.search(one)])
-        eventually("the cash note", lambda: [one for one in self.places(OF_PETTY_CASH) if not older.search(one) and "york" not in one])
+        eventually("the coordinator's own words", lambda: self.places(STRAIGHT.lower()), seconds=180)
+        expect(all(text.endswith("[erased]") for text in self.exported_cash_notes()), "an export keeps the cash note")
         eventually("the copy of the log of pages", self.pages_only_in_the_copy)
         self.shop.run("backup", str(backup), "--encrypt")
-        expect(not (found := self.places(everybody)), f"the new backup has erased customers: {found}")
+        expect(not (found := self.places(f"{everybody}|{STRAIGHT.lower()}")), f"the new backup has erased customers: {found}")
         expect(self.invoiced() == [ERIN["name"]], f"the invoice names {self.invoiced()}")
         billing = self.owner.call("BillingService/GetCustomerDetails", {"customer": self.customer})
         expect(ERIN["name"] not in json.dumps(billing), f"the billing details stay: {billing}")

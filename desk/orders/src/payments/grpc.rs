@@ -10,15 +10,17 @@ use stockmesh_proto::convert::{check_amount, required};
 use stockmesh_proto::desk::v1::payment_service_server::PaymentService;
 use stockmesh_proto::desk::v1::{
     AddPaymentRequest, AddPaymentResponse, ApproveWaiverRequest, ApproveWaiverResponse, ClosePaymentProblemRequest,
-    ClosePaymentProblemResponse, ConfirmPaymentCommandRequest, ConfirmPaymentCommandResponse, FollowPaymentsRequest,
-    FollowPaymentsResponse, GetOrderMoneyRequest, GetOrderMoneyResponse, ListPaymentCommandsRequest,
-    ListPaymentCommandsResponse, ListPaymentProblemsRequest, ListPaymentProblemsResponse, ListPaymentsRequest,
-    ListPaymentsResponse, MakePaymentLinkRequest, MakePaymentLinkResponse, PayBackOverpaymentRequest,
-    PayBackOverpaymentResponse, PaymentCommand, ReleasePaymentRequest, ReleasePaymentResponse,
-    RepeatPaymentCommandRequest, RepeatPaymentCommandResponse, WaivePaymentRequest, WaivePaymentResponse,
+    ClosePaymentProblemResponse, ConfirmPaymentCommandRequest, ConfirmPaymentCommandResponse, FetchNotesRequest,
+    FetchNotesResponse, FollowPaymentsRequest, FollowPaymentsResponse, GetOrderMoneyRequest, GetOrderMoneyResponse,
+    ListPaymentCommandsRequest, ListPaymentCommandsResponse, ListPaymentProblemsRequest, ListPaymentProblemsResponse,
+    ListPaymentsRequest, ListPaymentsResponse, MakePaymentLinkRequest, MakePaymentLinkResponse,
+    PayBackOverpaymentRequest, PayBackOverpaymentResponse, PaymentCommand, ReleasePaymentRequest,
+    ReleasePaymentResponse, RepeatPaymentCommandRequest, RepeatPaymentCommandResponse, WaivePaymentRequest,
+    WaivePaymentResponse,
 };
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::notes::ERASED;
 use stockmesh_service::page::encode_token;
 use stockmesh_types::{Currency, NodeId, OrderId, Principal, PrincipalKind, Reason, Reject, Terms};
 use tonic::Request;
@@ -223,6 +225,16 @@ pub(super) fn confirm(
     Ok(shown(connection, &command)?)
 }
 
+/// Identifies the calling finance service by its certificate.
+fn calling_finance<T>(context: &Context, request: &Request<T>, name: &str) -> Result<OrderId, Reject> {
+    let caller = Caller::of(request, &context.security)?;
+    let finance = OrderId::new(name).map_err(|reject| reject.field("finance"))?;
+    if caller.is(PrincipalKind::Finance, finance.as_str()) {
+        return Ok(finance);
+    }
+    Err(Reject::new(Reason::NotAllowed, format!("{} is not finance/{finance}", caller.principal())).field("finance"))
+}
+
 impl PaymentService for Handlers {
     async fn add_payment(&self, request: Request<AddPaymentRequest>) -> Reply<AddPaymentResponse> {
         let payment = super::add(&self.0.client(&request)?, request.get_ref()).await.map_err(refused)?;
@@ -349,17 +361,21 @@ impl PaymentService for Handlers {
     }
 
     async fn follow_payments(&self, request: Request<FollowPaymentsRequest>) -> Reply<FollowPaymentsResponse> {
-        let caller = Caller::of(&request, &self.0.security).map_err(refused)?;
-        let finance = OrderId::new(&request.get_ref().finance).map_err(|reject| refused(reject.field("finance")))?;
-        if !caller.is(PrincipalKind::Finance, finance.as_str()) {
-            let message = format!("{} is not finance/{finance}", caller.principal());
-            return Err(refused(Reject::new(Reason::NotAllowed, message).field("finance")));
-        }
+        let finance = calling_finance(&self.0, &request, &request.get_ref().finance).map_err(refused)?;
         let sent = movements::follow(&self.0, finance.as_str()).await.map_err(refused)?;
         let destination = sent.feed.destination.clone();
         let subscribe = self.0.get::<SupplierSubscription>().0;
         self.0.write(move |connection, _| Ok(subscribe(connection, &destination)?)).await?;
         reply(FollowPaymentsResponse { feed: Some((&sent.feed).into()) })
+    }
+
+    async fn fetch_notes(&self, request: Request<FetchNotesRequest>) -> Reply<FetchNotesResponse> {
+        calling_finance(&self.0, &request, &request.get_ref().finance).map_err(refused)?;
+        let references = request.into_inner().references;
+        let wanted = references.clone();
+        let words = self.0.read(move |connection, _| Ok(kit::notes::words(connection, wanted)?)).await?;
+        let text = |reference| words.get(reference).map_or("", |text| if text.is_empty() { ERASED } else { text });
+        reply(FetchNotesResponse { texts: references.iter().map(text).map(str::to_owned).collect() })
     }
 
     async fn close_payment_problem(

@@ -1,0 +1,50 @@
+//! Fetches typed words from the desk for exports. The books have only their [references](stockmesh_service::notes), so that they can be erased.
+//!
+//! Must not know: formats of exports.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use stockmesh_proto::desk::v1::FetchNotesRequest;
+use stockmesh_proto::desk::v1::payment_service_client::PaymentServiceClient;
+use stockmesh_service::notes::{Words, references, replaced};
+use stockmesh_service::status::explain;
+use stockmesh_service::{Cluster, Dialer, Security, ask};
+use stockmesh_types::{PrincipalKind, Reason, Reject};
+
+use crate::config::Config;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct DeskNotes {
+    finance: String,
+    /// `None`: finance runs without a desk, and references stay.
+    desk: Option<Cluster>,
+}
+
+impl DeskNotes {
+    /// Connects at its first use.
+    #[must_use]
+    pub fn new(config: &Config, security: &Security) -> Self {
+        let desk = || Cluster::new(Dialer::of(PrincipalKind::Desk, security), config.desk.clone(), TIMEOUT);
+        Self { finance: config.id.clone(), desk: (!config.desk.is_empty()).then(desk) }
+    }
+
+    /// Replaces the references in some texts.
+    pub(crate) async fn show_in(&self, texts: Vec<&mut String>) -> Result<(), Reject> {
+        let wanted: BTreeSet<String> = texts.iter().flat_map(|text| references(text)).collect();
+        let Some(desk) = self.desk.as_ref().filter(|_| !wanted.is_empty()) else { return Ok(()) };
+        let request = FetchNotesRequest { finance: self.finance.clone(), references: wanted.iter().cloned().collect() };
+        let answer = ask!(desk, PaymentServiceClient, fetch_notes, request).map_err(|status| {
+            let message = format!("the desk has the notes of these entries, and did not answer: {}", explain(&status));
+            Reject::new(Reason::NoAnswer, message)
+        })?;
+        let words: Words = wanted.into_iter().zip(answer.texts).collect();
+        for text in texts {
+            *text = replaced(text, &words);
+        }
+        Ok(())
+    }
+}
