@@ -64,25 +64,19 @@ fn words_in<'a>(body: &'a mut EntryBody, node: &NodeId) -> Option<(&'a mut Strin
 }
 
 /// The same in a record of the state.
-fn words_of_record(record: &mut Change) -> Vec<(&mut String, String)> {
+fn words_of_record(record: &mut Change) -> Option<(&mut String, String)> {
     match record {
         Change::Document(_, _, Document::Refund(refund)) => {
-            let is_noted = refund.refused_because.starts_with("rejected by ") && refund.refused_because.contains(": ");
-            let rejection = is_noted.then_some((&mut refund.refused_because, String::new()));
-            let tenders = refund.counter.as_deref_mut().and_then(|it| {
-                Some((&mut it.details.as_mut()?.override_reason, format!("{}/{}", it.sale_node, it.sale_id)))
-            });
-            rejection.into_iter().chain(tenders).collect()
+            let it = refund.counter.as_deref_mut()?;
+            Some((&mut it.details.as_mut()?.override_reason, format!("{}/{}", it.sale_node, it.sale_id)))
         }
         Change::Outbound(OutboundKey::Hold(order), Some(OutboundValue::Hold(it))) if !it.reason.starts_with(OFFICE) => {
-            vec![(&mut it.reason, order.to_string())]
+            Some((&mut it.reason, order.to_string()))
         }
-        Change::Site(SiteChange::Count(_, Some(it))) => Vec::from_iter(typed(&mut it.reference)),
-        Change::Site(SiteChange::ClosedCount(_, it)) => Vec::from_iter(typed(&mut it.reference)),
-        Change::Site(SiteChange::Exception(_, Some(it))) => {
-            Vec::from_iter(it.loss.as_mut().and_then(|loss| typed(&mut loss.reference)))
-        }
-        _ => Vec::new(),
+        Change::Site(SiteChange::Count(_, Some(it))) => typed(&mut it.reference),
+        Change::Site(SiteChange::ClosedCount(_, it)) => typed(&mut it.reference),
+        Change::Site(SiteChange::Exception(_, Some(it))) => typed(&mut it.loss.as_mut()?.reference),
+        _ => None,
     }
 }
 
@@ -127,6 +121,26 @@ impl Pass<'_> {
         })
     }
 
+    fn record(&mut self, key: &[u8], mut record: Change) -> Option<Vec<u8>> {
+        let node = self.node.as_str().as_bytes();
+        let place = |text: &str| [node, key, text.as_bytes()].join(&0);
+        let mut is_changed = words_of_record(&mut record).is_some_and(|(words, subject)| {
+            let replaced = place(words);
+            self.take((words, subject), &replaced)
+        });
+        // A rejection's note follows the name of the person who decided.
+        if let Change::Document(_, _, Document::Refund(refund)) = &mut record
+            && let whole = refund.refused_because.clone()
+            && let Some((by, note)) = whole.split_once(": ").filter(|(by, _)| by.starts_with("rejected by "))
+            && let mut note = note.to_owned()
+            && self.take((&mut note, String::new()), &place(&whole))
+        {
+            (refund.refused_because, is_changed) = (format!("{by}: {note}"), true);
+            self.texts.insert(whole.as_bytes().to_vec());
+        }
+        is_changed.then(|| record.encode().1)?
+    }
+
     /// Whether an encoded message has a field with words that were taken.
     fn is_quoted_in(&self, message: &[u8]) -> bool {
         let field = |at: usize| {
@@ -153,14 +167,7 @@ impl Pass<'_> {
                 let form = fields.collect::<Vec<_>>().join("&");
                 (form != step.form).then(|| RefusedStep { form, ..step }.encode_to_vec())
             }
-            other => {
-                let (mut record, mut is_changed) = (Change::decode(other, value).ok()??, false);
-                for words in words_of_record(&mut record) {
-                    let replaced = [self.node.as_str().as_bytes(), key, words.0.as_bytes()].join(&0);
-                    is_changed |= self.take(words, &replaced);
-                }
-                is_changed.then(|| record.encode().1)?
-            }
+            other => self.record(key, Change::decode(other, value).ok()??),
         }
     }
 }
