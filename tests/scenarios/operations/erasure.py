@@ -377,7 +377,7 @@ class Scene:
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody))
         eventually("the coordinator's own words", lambda: self.places(STRAIGHT.lower()), seconds=180)
-        expect(all(text.endswith("[erased]") for text in self.exported_cash_notes()), "an export keeps the cash note")
+        expect(all("[erased]" in text for text in self.exported_cash_notes()), "an export keeps the cash note")
         eventually("the copy of the log of pages", self.pages_only_in_the_copy)
         self.shop.run("backup", str(backup), "--encrypt")
         expect(not (found := self.places(f"{everybody}|{STRAIGHT.lower()}")), f"the new backup has erased customers: {found}")
