@@ -123,7 +123,7 @@ impl Pass<'_> {
 
     fn record(&mut self, key: &[u8], mut record: Change) -> Option<Vec<u8>> {
         let node = self.node.as_str().as_bytes();
-        let place = |text: &str| [node, key, text.as_bytes()].join(&0);
+        let place = |text: &str| [node, key, text.as_bytes()].join(&0_u8);
         let mut is_changed = words_of_record(&mut record).is_some_and(|(words, subject)| {
             let replaced = place(words);
             self.take((words, subject), &replaced)

@@ -50,7 +50,7 @@ fn old_store(data: &Path) -> (Folder, SledStore, Mark) {
 
 fn has_name(path: &Path) -> bool {
     match std::fs::read_dir(path) {
-        Ok(entries) => entries.into_iter().any(|entry| has_name(&entry.unwrap().path())),
+        Ok(mut entries) => entries.any(|entry| has_name(&entry.unwrap().path())),
         Err(_) => String::from_utf8_lossy(&std::fs::read(path).unwrap()).contains(NAME),
     }
 }

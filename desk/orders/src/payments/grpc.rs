@@ -374,8 +374,11 @@ impl PaymentService for Handlers {
         let references = request.into_inner().references;
         let wanted = references.clone();
         let words = self.0.read(move |connection, _| Ok(kit::notes::words(connection, wanted)?)).await?;
-        let text = |reference| words.get(reference).map_or("", |text| if text.is_empty() { ERASED } else { text });
-        reply(FetchNotesResponse { texts: references.iter().map(text).map(str::to_owned).collect() })
+        let text = |reference: &String| match words.get(reference) {
+            Some(text) if text.is_empty() => ERASED.to_owned(),
+            text => text.cloned().unwrap_or_default(),
+        };
+        reply(FetchNotesResponse { texts: references.iter().map(text).collect() })
     }
 
     async fn close_payment_problem(
