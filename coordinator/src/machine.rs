@@ -5,7 +5,6 @@
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use stockmesh_coordinator_core::{Answer, Notice, State};
-use stockmesh_service::restore_log::Record;
 use stockmesh_types::Reject;
 
 use crate::changes::Changes;
@@ -15,7 +14,7 @@ use crate::outbox::Outbox;
 use crate::replica::Committed;
 use crate::replica::hashes::{Digest, HashWatch};
 use crate::replica::members::Members;
-use crate::restore_log::{EntryLog, position};
+use crate::restore_log::{Change, EntryLog, Position};
 use crate::storage::StorageFault;
 use crate::storage::identity::{FORMAT, Identity};
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
@@ -123,7 +122,7 @@ impl Machine {
     /// # Errors
     /// [`Fault`]: the replica must stop.
     pub fn apply(&self, entries: &[Committed]) -> Result<Landed, Fault> {
-        let (mut hashes, mut records) = (Vec::new(), Vec::new());
+        let (mut hashes, mut changes) = (Vec::new(), Vec::new());
         let mut emitted = Vec::with_capacity(entries.len());
         let (mut done, mut notices) = (Vec::with_capacity(entries.len()), Vec::new());
         let now = {
@@ -131,10 +130,10 @@ impl Machine {
             for Committed { index, term: _, data, proposal } in entries {
                 // Empty: a new leader's first entry.
                 if !data.is_empty() {
-                    let before = self.restore_log.as_ref().map(|_| position(&state));
+                    let before = self.restore_log.as_ref().map(|_| Position::of(&state));
                     let applied = state.apply_logged(*index, data)?;
-                    let (time_ms, body) = (state.log_time().0, data.clone());
-                    records.extend(before.map(|before| Record { time_ms, before, after: position(&state), body }));
+                    let (time_ms, after) = (state.log_time().0, Position::of(&state));
+                    changes.extend(before.map(|before| Change { time_ms, before, after, entry: data.clone() }));
                     if applied.touched_all {
                         self.changes.forget(*index);
                     } else {
@@ -153,7 +152,7 @@ impl Machine {
         };
         // Before any fact or answer leaves.
         if let Some(log) = &self.restore_log {
-            log.append(&records);
+            log.append(&changes);
         }
         emitted.into_iter().try_for_each(|emitted| self.outbox.take_applied(&emitted))?;
         for outcome in done.iter().flat_map(|done| &done.outcomes) {

@@ -1,10 +1,16 @@
-//! The replica's part of the [restore log](stockmesh_service::restore_log): each applied entry, with the state's digest before and after it.
+//! The replica's part of the [restore log](stockmesh_service::restore_log): each applied entry, with the state before and after it.
+//!
+//! Each entry is encrypted with a key from the digest of the state before it, and no digest reveals an earlier one. So a backup opens exactly the
+//! entries after it, and a scrub, which deletes the earlier states, makes erased words unreadable. Overwriting them would change later digests.
 //!
 //! Replicas of one machine share the setting's folder, and a restore reads them all: the one that answered may be ahead of the others.
 //! Must not know: the content of entries.
 
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::State;
 use stockmesh_service::restore_log::{self, Record, RestoreLog};
 
@@ -14,11 +20,64 @@ use crate::storage::StorageFault;
 
 const PREFIX: &str = "coordinator-";
 
-/// Identifies a state: its log index, big-endian, and its digest. So positions of one history sort by age.
-pub(crate) fn position(state: &State) -> Vec<u8> {
-    match state.applied_index() {
-        0 => Vec::new(),
-        index => [index.to_be_bytes().as_slice(), &state.digest()].concat(),
+/// Identifies a state.
+#[derive(Clone, Copy)]
+pub(crate) struct Position {
+    index: u64,
+    digest: [u8; 32],
+    has_group: bool,
+}
+
+impl Position {
+    pub(crate) fn of(state: &State) -> Self {
+        Self { index: state.applied_index(), digest: state.digest(), has_group: state.group().is_some() }
+    }
+
+    fn derive(&self, purpose: &str) -> [u8; 32] {
+        Sha256::new().chain_update(purpose).chain_update(self.digest).finalize().into()
+    }
+
+    /// As a record names it: the index, big-endian, and a hash of the digest.
+    fn name(&self) -> Vec<u8> {
+        match self.index {
+            0 => Vec::new(),
+            index => [index.to_be_bytes().as_slice(), &self.derive("name")].concat(),
+        }
+    }
+
+    /// The key of the next entry. Its nonce comes from the name of the state after it, because two histories may part here.
+    fn cipher(&self, after: &[u8]) -> (LessSafeKey, Nonce) {
+        let key = UnboundKey::new(&AES_256_GCM, &self.derive("key")).expect("the key has 32 bytes");
+        (LessSafeKey::new(key), Nonce::assume_unique_for_key(after.last_chunk().copied().unwrap_or([0; NONCE_LEN])))
+    }
+
+    /// `None`: the body does not follow this state.
+    fn decrypt(&self, after: &[u8], body: &[u8]) -> Option<Vec<u8>> {
+        let ((key, nonce), mut entry) = (self.cipher(after), body.to_vec());
+        let length = key.open_in_place(nonce, Aad::empty(), &mut entry).ok()?.len();
+        entry.truncate(length);
+        Some(entry)
+    }
+}
+
+/// An applied entry.
+pub(crate) struct Change {
+    pub time_ms: i64,
+    pub before: Position,
+    pub after: Position,
+    pub entry: Bytes,
+}
+
+impl Change {
+    fn encrypt(&self) -> Record {
+        let (after, mut body) = (self.after.name(), Vec::with_capacity(self.entry.len() + AES_256_GCM.tag_len()));
+        // No backup is older than its group, and the group's first entry has the seed of all later keys.
+        if self.before.has_group {
+            let (key, nonce) = self.before.cipher(&after);
+            body.extend_from_slice(&self.entry);
+            key.seal_in_place_append_tag(nonce, Aad::empty(), &mut body).expect("an entry is far below 64 GiB");
+        }
+        Record { time_ms: self.time_ms, before: self.before.name(), after, body: body.into() }
     }
 }
 
@@ -45,8 +104,9 @@ impl EntryLog {
         Ok(Self { log, known_index: index_of(&end).min(last_index) })
     }
 
-    pub(crate) fn append(&self, records: &[Record]) {
-        self.log.append(&records[records.partition_point(|record| index_of(&record.after) <= self.known_index)..]);
+    pub(crate) fn append(&self, changes: &[Change]) {
+        let new = changes.iter().filter(|change| change.after.index > self.known_index);
+        self.log.append(&new.map(Change::encrypt).collect::<Vec<_>>());
     }
 }
 
@@ -65,9 +125,12 @@ pub(crate) fn replay(root: &Path, state: &mut State, outbox: &Outbox) -> Result<
             for records in restore_log::read(dir).map_err(unread())? {
                 for Record { time_ms, before, after, body } in records.map_err(unread())? {
                     last = last.max((time_ms, index_of(&after)));
-                    if before == position(state) {
-                        outbox.take_applied(&state.apply_logged(index_of(&after), &body)?.emitted)?;
-                        if after != position(state) {
+                    let position = Position::of(state);
+                    if before == position.name()
+                        && let Some(entry) = position.decrypt(&after, &body)
+                    {
+                        outbox.take_applied(&state.apply_logged(index_of(&after), &entry)?.emitted)?;
+                        if after != Position::of(state).name() {
                             return Err(Fault::NotRestorable(format!(
                                 "entry {} in {} has another outcome than it had: use the release that wrote it, or move that folder away",
                                 index_of(&after),

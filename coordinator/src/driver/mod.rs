@@ -35,6 +35,7 @@ use std::time::{Duration, Instant};
 use raft::Storage;
 use raft::eraftpb::Message;
 use stockmesh_coordinator_core::PREFETCHED;
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -200,7 +201,8 @@ impl<P: Peers> Driver<P> {
             replica_id: identity.replica_id,
             finance: options.finance.clone(),
             desks: options.desks.clone(),
-        });
+        })
+        .with_seed(new_request_id());
         let ahead = Ahead::begin(snapshots.pieces().clone()).map_err(Fault::Thread)?;
         let is_fresh = log.last_index().is_ok_and(|last| last == 0);
         let scrub = scrubbing::Scrub::open(&data_dir, is_fresh, (options.clock)())?;

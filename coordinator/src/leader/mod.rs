@@ -95,6 +95,8 @@ impl<L: Storage> View<'_, L> {
 /// A leader, or a replica that may become one.
 pub struct Leader<W> {
     origin: Origin,
+    /// Request id of a fresh group's first command.
+    seed: String,
     flight: Flight<W>,
     /// Requests to decide again, or left over when a round ran out of time.
     undecided: VecDeque<Undecided<W>>,
@@ -118,6 +120,7 @@ impl<W> Leader<W> {
     pub fn new(origin: Origin) -> Self {
         Self {
             origin,
+            seed: String::new(),
             flight: Flight::default(),
             undecided: VecDeque::new(),
             prefetched: 0,
@@ -129,6 +132,12 @@ impl<W> Leader<W> {
             backlog_rests: false,
             backlog_stuck: 0,
         }
+    }
+
+    /// Sets the random request id that makes a fresh group's digests unguessable: they are the keys of the [restore log](crate::restore_log).
+    #[must_use]
+    pub(crate) fn with_seed(self, seed: String) -> Self {
+        Self { seed, ..self }
     }
 
     /// There is room for another request.
@@ -213,6 +222,7 @@ impl<W> Leader<W> {
             view.state,
             Command {
                 principal: Some((&self.principal()).into()),
+                request_id: self.seed.clone(),
                 kind: Some(command::Kind::InitializeGroup(first)),
                 ..Command::default()
             },

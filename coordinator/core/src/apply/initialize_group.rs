@@ -42,6 +42,8 @@ impl Tx<'_> {
             }
         }
         self.state.feeds.begin(group, incarnation, finance).ok_or_else(|| full("feeds"))?;
+        // The leader's random id, so that nobody can guess later digests. Earlier releases logged none.
+        self.effects.note(self.request_id.as_bytes());
         // A request from before this life may have run in another one.
         self.state.requests = Requests::since(self.state.log_time().0 - WINDOW_MS);
         Ok(Answer::GroupInitialized { group, incarnation, existing: false })
