@@ -13,7 +13,7 @@ use stockmesh_types::{FeedId, LogTime};
 use tokio::sync::watch;
 use tonic::Request;
 
-use crate::driver::Handle;
+use crate::driver::{Control, Handle};
 use crate::outbox::{Missing, OutboxFault, Piece, Retention, reads_again};
 use crate::storage::StorageFault;
 use crate::transport::MAX_RAFT_BYTES;
@@ -70,6 +70,7 @@ async fn refill(handle: &Handle, dialer: &Dialer, feed: &FeedId, retention: Rete
             break;
         }
         fetched += count;
+        handle.tell(Control::WantScrub).await;
     }
     if fetched > 0 {
         tracing::info!(%feed, fetched, "fetched entries that finance has confirmed from other replicas");

@@ -29,6 +29,7 @@ pub mod prices;
 pub mod replica;
 pub mod restore;
 pub mod restore_log;
+mod scrub;
 pub mod serve;
 pub mod storage;
 pub mod taking;

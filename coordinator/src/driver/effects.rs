@@ -85,10 +85,8 @@ impl<P: Peers> Driver<P> {
                             watched.hashes.note(self.identity.replica_id, index, digest);
                         }
                         for done in done {
-                            self.scrub.is_wanted |= done
-                                .outcomes
-                                .iter()
-                                .any(|outcome| matches!(outcome, Ok(Answer::NotesErased { erased: 1.. })));
+                            self.scrub.is_wanted |=
+                                done.outcomes.iter().any(|outcome| matches!(outcome, Ok(Answer::NotesErased { .. })));
                             let Some(number) = done.proposal else { continue };
                             leader.landed(number, done.outcomes);
                         }

@@ -179,6 +179,8 @@ pub enum Control {
     },
     /// Somebody wants a snapshot of the applied state.
     WantSnapshot,
+    /// Feed entries came from a peer, which may not have erased their words yet.
+    WantScrub,
     /// A peer reported on itself.
     Heard(Heard),
     /// A peer has proof that this replica must not go on.

@@ -409,6 +409,7 @@ impl<P: Peers> Driver<P> {
             }
             Control::SnapshotReceived(message) => self.step(*message),
             Control::WantSnapshot => self.snapshot_wanted = true,
+            Control::WantScrub => self.scrub.is_wanted = true,
             Control::Heard(heard) => self.heard(heard)?,
             Control::Refused { peer, removed, why } => {
                 if !removed || self.replica.refused_by(peer) {

@@ -232,6 +232,20 @@ impl Destination {
         Ok(())
     }
 
+    /// All files but the one that grows.
+    pub(super) fn closed_paths(&self) -> impl Iterator<Item = PathBuf> {
+        self.segments.iter().rev().skip(1).map(|segment| segment.path().to_owned())
+    }
+
+    /// Replaces a file by a copy with the same chain, unless the file has gone.
+    pub(super) fn swap(&mut self, path: &Path, mut copy: Segment) -> Result<(), StorageFault> {
+        if let Some(old) = self.segments.iter_mut().find(|old| old.path() == path && old.head == copy.head) {
+            copy.rename(path)?;
+            *old = copy;
+        }
+        Ok(())
+    }
+
     /// The last file, and the bytes written to it since the last call; `None`: nothing was written.
     pub(super) fn take_behind(&mut self) -> Option<(PathBuf, u64)> {
         let bytes = std::mem::take(&mut self.behind);

@@ -12,7 +12,7 @@
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
@@ -96,6 +96,8 @@ pub(super) struct Kept {
     shelf: Mutex<Shelf>,
     /// The segment that was read last, with its index.
     reading: Mutex<Option<Arc<Segment>>>,
+    /// Shared while a reader uses an index, which would not fit a replaced file. Locked first.
+    swapping: RwLock<()>,
 }
 
 impl Kept {
@@ -116,7 +118,37 @@ impl Kept {
         files.sort_by_key(|file| (file.first, file.last));
         let bytes = files.iter().map(|file| file.bytes).sum();
         let shelf = Shelf { files: files.into(), bytes, short_of_room: false, cached: 0 };
-        Ok(Self { destination: destination.to_owned(), folder, shelf: Mutex::new(shelf), reading: Mutex::default() })
+        let (shelf, reading, swapping) = (Mutex::new(shelf), Mutex::default(), RwLock::default());
+        Ok(Self { destination: destination.to_owned(), folder, shelf, reading, swapping })
+    }
+
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub(super) fn paths(&self) -> Vec<PathBuf> {
+        lock(&self.shelf).files.iter().map(|file| self.folder.join(file.name())).collect()
+    }
+
+    /// Replaces a file by a copy with the same chain, unless the file has gone.
+    pub(super) fn swap(&self, path: &Path, mut copy: Segment) -> Result<(), StorageFault> {
+        let _alone = self.swapping.write().unwrap_or_else(PoisonError::into_inner);
+        let mut reading = lock(&self.reading);
+        let mut shelf = lock(&self.shelf);
+        if let Some(file) = shelf.files.iter_mut().find(|file| path.ends_with(file.name())) {
+            copy.rename(path)?;
+            let old_bytes = std::mem::replace(&mut file.bytes, copy.bytes);
+            shelf.bytes = shelf.bytes - old_bytes + copy.bytes;
+            *reading = None;
+        }
+        Ok(())
+    }
+
+    /// Removes a damaged file.
+    pub(super) fn discard(&self, path: &Path) -> Result<(), StorageFault> {
+        tracing::warn!(file = %path.display(), "removed a damaged file of acknowledged entries");
+        self.forget(path);
+        remove(path)
     }
 
     /// Takes over acknowledged segments, in order, and removes segments beyond the age or size limit.
@@ -197,6 +229,7 @@ impl Kept {
 
     /// Reads entries after `after`, up to `max_bytes`. `None`: the next entry is not kept.
     pub(super) fn read(&self, after: u64, max_bytes: usize) -> Result<Option<Vec<FeedEntry>>, StorageFault> {
+        let _shared = self.swapping.read().unwrap_or_else(PoisonError::into_inner);
         let Some((segment, _)) = self.segment_with(after + 1)? else { return Ok(None) };
         match segment.read(after, max_bytes) {
             // Removed for its age since it was looked up.
@@ -207,6 +240,7 @@ impl Kept {
 
     /// The position of an entry; `None`: it is not kept.
     pub(super) fn position(&self, seq: u64) -> Result<Option<Head>, StorageFault> {
+        let _shared = self.swapping.read().unwrap_or_else(PoisonError::into_inner);
         if let Some((segment, _)) = self.segment_with(seq + 1)?.filter(|(segment, _)| segment.base.seq == seq) {
             return Ok(Some(segment.base));
         }
@@ -236,22 +270,18 @@ impl Kept {
                     *reading = Some(segment.clone());
                     return Ok(Some((segment, file.acknowledged)));
                 }
-                Ok(_) => {
-                    tracing::warn!(file = %path.display(), "removed a damaged file of acknowledged entries");
-                    self.forget(file);
-                    remove(&path)?;
-                }
+                Ok(_) => self.discard(&path)?,
                 // Removed for its age since it was looked up.
-                Err(_) if !path.exists() => self.forget(file),
+                Err(_) if !path.exists() => self.forget(&path),
                 Err(fault) => return Err(fault),
             }
         }
     }
 
-    fn forget(&self, file: KeptFile) {
+    fn forget(&self, path: &Path) {
         let mut shelf = lock(&self.shelf);
-        if let Some(at) = shelf.files.iter().position(|other| *other == file) {
-            shelf.files.remove(at);
+        let at = shelf.files.iter().position(|file| path.ends_with(file.name()));
+        if let Some(file) = at.and_then(|at| shelf.files.remove(at)) {
             shelf.bytes -= file.bytes;
         }
     }
@@ -290,7 +320,7 @@ impl Kept {
     }
 }
 
-fn remove(path: &Path) -> Result<(), StorageFault> {
+pub(super) fn remove(path: &Path) -> Result<(), StorageFault> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(StorageFault::io("could not remove", path)(error))

@@ -13,6 +13,7 @@
 
 mod batch;
 mod destination;
+mod erasure;
 mod kept;
 mod refill;
 mod segment;
@@ -35,6 +36,7 @@ use tokio::sync::watch;
 
 use crate::storage::{StorageFault, make_folder};
 use destination::{Destination, LARGE_WRITE_BYTES, READ_BYTES, WRITE_BYTES, folder_of, sync_files};
+pub(crate) use erasure::Erasure;
 use kept::Kept;
 pub use kept::{KeptStanding, Missing, Retention};
 pub use refill::{Piece, Span};

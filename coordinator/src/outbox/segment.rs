@@ -24,7 +24,7 @@ use super::batch::Batch;
 use crate::storage::StorageFault;
 
 const MAGIC: &[u8; 8] = b"SMFEED01";
-const HEADER: usize = 52;
+pub(super) const HEADER: usize = 52;
 pub(super) const RECORD_HEADER: usize = 8;
 /// Largest record; a longer record means corruption. A feed entry holds one fact, at most an order of 2,000 lines.
 const MAX_RECORD: usize = 8 << 20;
@@ -138,6 +138,13 @@ impl Segment {
         &self.path
     }
 
+    /// Takes the place of the file at `path`.
+    pub(super) fn rename(&mut self, path: &Path) -> Result<(), StorageFault> {
+        std::fs::rename(&self.path, path).map_err(StorageFault::io("could not rename to", path))?;
+        self.path = path.to_owned();
+        Ok(())
+    }
+
     pub(super) fn remove(&self) -> Result<(), StorageFault> {
         std::fs::remove_file(&self.path).map_err(StorageFault::io("could not remove", &self.path))
     }
@@ -177,7 +184,7 @@ impl Segment {
     }
 }
 
-/// An open segment. It needs no lock, because written records never change, and an open file outlives its removal.
+/// An open segment. It needs no lock, because written records never change, and an open file outlives its removal or replacement.
 pub(super) struct Reader {
     file: File,
     path: PathBuf,

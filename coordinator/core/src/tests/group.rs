@@ -45,6 +45,17 @@ fn nothing_runs_before_the_group_has_a_life() {
 }
 
 #[test]
+fn the_first_commands_request_id_seeds_the_digest() {
+    let [one, other] = [1, 2].map(|requests| {
+        let mut world = World { requests, ..World::empty() };
+        let first = log::InitializeGroup { group: 1, incarnation: 1, finance: Vec::new() };
+        world.write(Kind::InitializeGroup(first)).unwrap();
+        world.state.digest()
+    });
+    assert_ne!(one, other);
+}
+
+#[test]
 fn master_data_is_all_or_nothing_and_repeats_are_no_error() {
     let mut world = World::with(1, 1);
     let create = |items: Vec<stockmesh_proto::coordinator::v1::Item>| Kind::CreateItems(log::CreateItems { items });

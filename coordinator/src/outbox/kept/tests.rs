@@ -182,3 +182,72 @@ fn a_piece_of_another_history_is_not_taken() {
     }
     assert!(outbox.fill(&feed(), missing, piece, LogTime(0)).unwrap());
 }
+
+/// Empties the entries' long request ids, so that every record of a file moves.
+fn emptied(body: &[u8]) -> Option<Vec<u8>> {
+    (body.len() > 1_000).then(|| EntryBody::default().encode_to_vec())
+}
+
+/// Erases the entries up to `head`.
+fn erase(outbox: &Arc<Outbox>, head: Head) {
+    let standing = FeedStanding { feed: feed(), head, acknowledged: Head::START };
+    let mut erasure = outbox.begin_erasure(vec![standing]).unwrap();
+    while !erasure.step(&emptied).unwrap() {}
+}
+
+/// Reads the whole feed as a restored consumer does, and returns the number of erased entries.
+fn erased_in(outbox: &Outbox, heads: &[Head]) -> usize {
+    let (mut head, mut erased) = (Head::START, 0);
+    for entry in read_after(outbox, 0).unwrap().into_iter().take(heads.len() - 1) {
+        erased += usize::from(head.accept(&feed(), &entry).unwrap().unwrap().request_id.is_empty());
+    }
+    assert_eq!(Some(&head), heads.last());
+    erased
+}
+
+#[test]
+fn an_erasure_beside_reads_writes_and_syncs_keeps_the_chain_for_consumers_peers_and_a_replay() {
+    let (entries, heads) = entries();
+    let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let forever = Retention { keep_ms: 1_000 * DAY, ..MONTH };
+    let emitted: Vec<_> =
+        entries.iter().map(|entry| Emitted { destination: BOOKS.into(), entry: entry.clone() }).collect();
+    let outbox = confirmed(folder.path(), &entries[..120], forever);
+    outbox.take(&emitted[120..]).unwrap();
+    outbox.close_segments().unwrap();
+    std::thread::scope(|scope| {
+        let erasing = scope.spawn(|| erase(&outbox, heads[190]));
+        let mut head = heads[200];
+        while !erasing.is_finished() {
+            let entry = head.append(&feed(), &EntryBody { time_ms: 1, ..EntryBody::default() });
+            outbox.take(&[Emitted { destination: BOOKS.into(), entry }]).unwrap();
+            outbox.acknowledge(BOOKS, 150, LogTime(200 * DAY)).unwrap();
+            outbox.sync().unwrap();
+            erased_in(&outbox, &heads);
+        }
+    });
+    assert_eq!(erased_in(&outbox, &heads), 190, "kept and unacknowledged ones, but none beyond the state");
+    let on_disk = kept_files(folder.path()).into_iter().map(|file| file.metadata().unwrap().len());
+    assert_eq!(outbox.kept_standing(BOOKS).unwrap().bytes, on_disk.sum::<u64>());
+
+    drop(outbox);
+    let outbox = Outbox::open(folder.path()).unwrap();
+    outbox.take(&emitted).unwrap();
+    assert_eq!(erased_in(&outbox, &heads), 190, "a replay brings nothing back");
+    let peer = confirmed(other.path(), &[], forever);
+    install(&peer, &heads);
+    refill(&peer, &outbox);
+    assert_eq!(erased_in(&peer, &heads), 190);
+}
+
+#[test]
+fn an_erasure_removes_a_damaged_file_of_confirmed_entries() {
+    let (entries, heads) = entries();
+    let folder = tempfile::tempdir().unwrap();
+    let outbox = confirmed(folder.path(), &entries[..50], Retention::ALL);
+    let files = kept_files(folder.path());
+    File::options().write(true).open(&files[0]).unwrap().set_len(1_000).unwrap();
+    erase(&outbox, heads[50]);
+    assert_eq!(kept_files(folder.path()), files[1..]);
+    assert!(files[1].metadata().unwrap().len() < 10_000);
+}

@@ -4,11 +4,14 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use stockmesh_proto::coordinator::v1::{Node, NodeCosts};
+use stockmesh_proto::entry::Head;
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::raft::v1 as raft_log;
 
 use super::*;
 use crate::driver::{Control, Driver, DriverOptions, SnapshotPolicy};
 use crate::outbox::Retention;
+use crate::scrub::ScrubJob;
 use crate::transport::GrpcPeers;
 
 /// Files below `path` with the word. The log compresses only writes of a megabyte.
@@ -88,23 +91,72 @@ async fn erased_words_leave_every_file_after_an_erasure_and_after_an_upgrade() {
     }
 }
 
+/// Takes the snapshot that a scrub begins with.
+fn begin_scrub(replica: &Replica) -> ScrubJob {
+    let Opened { log, snapshots, machine, .. } = &replica.opened;
+    let index = replica.job().write(snapshots).unwrap().index;
+    log.compact(index).unwrap();
+    ScrubJob::new(machine, log, snapshots, index)
+}
+
+fn finish(mut job: ScrubJob) {
+    while !job.step().unwrap() {}
+}
+
+/// The descriptions and resolutions of exceptions, as a restored desk reads them. Checks the chain.
+fn told_to_desk(replica: &Replica) -> Vec<String> {
+    let standing = replica.opened.machine.state().read().feed_head("desk/main").unwrap();
+    let (mut head, mut texts) = (Head::START, Vec::new());
+    while head.seq < standing.head.seq {
+        let entries = replica.opened.machine.outbox().read("desk/main", head.seq, 1 << 20).unwrap();
+        assert!(!entries.is_empty());
+        for entry in entries {
+            match head.accept(&standing.feed, &entry).unwrap().unwrap().fact {
+                Some(Fact::ExceptionRaised(raised)) => texts.push(raised.description),
+                Some(Fact::ExceptionResolved(resolved)) => texts.push(resolved.resolution),
+                _ => {}
+            }
+        }
+    }
+    assert_eq!(head, standing.head);
+    texts
+}
+
 #[test]
-fn a_crash_at_any_step_of_a_scrub_loses_nothing() {
+fn a_scrub_takes_only_erased_words_out_of_a_desks_feed() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = erased(folder.path());
+    for (number, reason, resolution) in [(1, "Erin rang", "desk-note:0a"), (2, "no call", "rang Ann")] {
+        let reopen = raft_log::ReopenException { exception_number: number, reason: reason.into() };
+        replica.commit(Kind::ReopenException(reopen));
+        let resolve = raft_log::ResolveException { exception_number: number + 1, resolution: resolution.into() };
+        replica.commit(Kind::ResolveException(resolve));
+    }
+    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![2], refund_ids: Vec::new() }));
+    let mut expected = told_to_desk(&replica);
+    assert!(expected[1] == "rang Erin" && expected[2].ends_with("Erin rang") && expected.len() == 6, "{expected:?}");
+    (expected[1], expected[2]) = (String::new(), expected[0].clone());
+    finish(begin_scrub(&replica));
+    assert_eq!(told_to_desk(&replica), expected);
+}
+
+#[test]
+fn a_crash_at_any_step_of_a_scrub_loses_nothing_and_the_next_scrub_erases_the_rest() {
     let folder = tempfile::tempdir().unwrap();
     let mut replica = erased(folder.path());
     for round in 1..=2 {
-        let place = replica.job().write(&replica.opened.snapshots).unwrap().place();
+        let job = begin_scrub(&replica);
         replica.place(round * 300..round * 300 + 5);
-        let Opened { log, snapshots, machine, .. } = &replica.opened;
-        log.compact(place.index).unwrap();
-        let ((), crashes) = steps::crashes(folder.path(), || {
-            machine.outbox().close_segments().unwrap();
-            log.scrub().unwrap();
-            snapshots.remove_before(place).unwrap();
-            snapshots.pieces().retire_packs();
-            while !snapshots.pieces().empty_retired(&mut || ()).unwrap() {}
-        });
-        assert!(crashes.iter().any(|crash| crash.step == "a pack is removed"));
-        crashes.iter().for_each(|Crash { step, folder }| _ = look(folder.path(), replica.digest(), step));
+        let ((), crashes) = steps::crashes(folder.path(), || finish(job));
+        let has_step = |step: &str| crashes.iter().any(|crash| crash.step == step);
+        assert_eq!([has_step("a pack is removed"), has_step("a feed's file is copied")], [true, round == 1]);
+        for Crash { step, folder } in crashes {
+            look(folder.path(), replica.digest(), &step);
+            let mut again = Replica::open(folder.path(), stockmesh_proto::FEATURE_LEVEL);
+            again.place(900..901);
+            finish(begin_scrub(&again));
+            assert_eq!(told_to_desk(&again)[1], "", "{step}");
+            assert_eq!(files_with(folder.path(), "rang Erin"), Vec::<PathBuf>::new(), "{step}");
+        }
     }
 }

@@ -53,6 +53,8 @@ pub(crate) struct Group {
     pub(crate) snapshot_every: u64,
     /// Feed retention for replicas that are started from now on.
     pub(crate) feed_retention_days: u32,
+    /// Ids of desks, for replicas that are started from now on.
+    pub(crate) desks: Vec<String>,
     /// The say of owners, for replicas that are started from now on.
     pub(crate) approvals: stockmesh_service::access::approvals::ApprovalSettings,
     /// Ids of the replicas, and of the replicas that joined a running group.
@@ -84,6 +86,7 @@ impl Group {
             replicas: (0..count).map(|_| None).collect(),
             snapshot_every,
             feed_retention_days: 30,
+            desks: Vec::new(),
             approvals: stockmesh_service::access::approvals::ApprovalSettings::default(),
             ids: (1..=u64::from(count)).collect(),
             joined: Vec::new(),
@@ -111,7 +114,7 @@ impl Group {
             restore_log: Some(self.folder.path().join("restore-log")),
             replicas: replicas.collect(),
             finance: vec!["main".to_owned()],
-            desk: Vec::new(),
+            desk: self.desks.clone(),
             identity_provider: None,
             tls: stockmesh_service::TlsFiles::default(),
             tick_ms: 30,

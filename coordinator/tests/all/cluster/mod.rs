@@ -4,6 +4,7 @@
 mod backups;
 mod cold;
 mod diverged;
+mod erasure;
 mod faults;
 mod group;
 mod load;

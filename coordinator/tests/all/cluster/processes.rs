@@ -85,6 +85,7 @@ impl Processes {
             replicas: (0..3).map(|_| None).collect(),
             snapshot_every: 2_000,
             feed_retention_days: 30,
+            desks: Vec::new(),
             approvals: stockmesh_service::access::approvals::ApprovalSettings::default(),
             ids: vec![1, 2, 3],
             joined: Vec::new(),

@@ -153,7 +153,7 @@ async fn reopen(channel: Channel, exception_number: u64) -> Result<(), Status> {
 }
 
 /// Raises an exception about dc-1 by returning goods there for an unknown order. Returns the exception's number.
-async fn exception_about_dc(group: &Group) -> u64 {
+pub(super) async fn exception_about_dc(group: &Group) -> u64 {
     let back = ReturnReceived {
         return_id: "R-1".to_owned(),
         order_id: "NOBODYS".to_owned(),
