@@ -29,7 +29,7 @@ fn files_with_words(path: &Path) -> Vec<PathBuf> {
 
 /// Whether a replica has no scrub due or running: the next is the monthly one.
 fn is_scrubbed(data_dir: &Path) -> bool {
-    let due_ms = std::fs::read_to_string(data_dir.join("scrub-due")).unwrap().trim().parse().unwrap_or(0);
+    let due_ms: i64 = std::fs::read_to_string(data_dir.join("scrub-due")).unwrap().trim().parse().unwrap_or(0);
     due_ms > stockmesh_service::clock::now_ms() + 86_400_000 && files_with_words(data_dir).is_empty()
 }
 
@@ -79,7 +79,7 @@ async fn erased_words_leave_every_replica_while_orders_go_on_and_an_earlier_back
     }
     group.agree().await;
     cluster(&group, &["backup"], &later).await.unwrap();
-    assert_eq!([group.folder.path(), &later].map(files_with_words), [Vec::<PathBuf>::new(), Vec::new()]);
+    assert_eq!([group.folder.path(), later.as_path()].map(files_with_words), [Vec::<PathBuf>::new(), Vec::new()]);
     for at in 0..3 {
         assert!(pull(&group, at, "desk/main", orders).await.seq >= orders);
         group.stop(at, Stop::AtOnce).await;
