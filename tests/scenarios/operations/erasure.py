@@ -48,6 +48,8 @@ OF_AMARA, OF_DALES = r"amara.okafor|1632 960100", "dales outfitters"
 # What an invoice keeps: whole fields, after their length or in quotes.
 ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather Row')
 ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
+# Its customer is not erased.
+OTHERS_ORDER = "WEB-1002"
 MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
 PAGES_WITH_WORDS = [MOVEMENTS, "/counts", "/journal"]
 # Sent straight to the coordinator, whose older files keep it.
@@ -114,7 +116,7 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 
 class Scene:
     def __init__(self, shop: Shop) -> None:
-        self.shop, self.orders, self.customer = shop, ["WEB-1001", "TRADE-1014"], ""
+        self.shop, self.orders, self.customer = shop, ["WEB-1001", OTHERS_ORDER, "TRADE-1014"], ""
         self.owner = PageUser(f"http://{shop.settings('desk')['pages']['listen']}")
         self.owner.submit("/sign-in", {"name": shop.name, "password": shop.password})
         sample = json.loads((shop.folder / "sample.json").read_text())
@@ -186,7 +188,8 @@ class Scene:
         held = self.owner.call("OrderHoldService/HoldOrder", {"order_id": "E-1", "reason": "fraud", "note": ABOUT_ERIN})
         expect(ABOUT_ERIN in json.dumps(held), f"the answer lacks the note: {held}")
         self.owner.wait_for(ABOUT_ERIN, "/orders/E-1")
-        self.owner.call("OrderListService/AddOrderNote", {"order_id": "E-1", "text": ABOUT_ERIN})
+        for order_id in ("E-1", OTHERS_ORDER):
+            self.owner.call("OrderListService/AddOrderNote", {"order_id": order_id, "text": ABOUT_ERIN})
         for reason in ("fraud", "review"):
             self.owner.call("OrderHoldService/LiftHold", {"order_id": "E-1", "reason": reason})
         self.ship("E-1")
@@ -358,6 +361,7 @@ class Scene:
             self.erase(customer)
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody))
+        expect("[erased]" in self.owner.open(f"/orders/{OTHERS_ORDER}"), "the note on another customer's order is gone")
         older = re.compile(r"(data|restore-log)/coordinator-")
         eventually("the coordinator's own words", lambda: [one for one in self.places(STRAIGHT.lower()) if not older.search(one)])
         eventually("the cash note", lambda: [one for one in self.places(OF_PETTY_CASH) if not older.search(one) and "york" not in one])

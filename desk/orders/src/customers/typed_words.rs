@@ -13,6 +13,7 @@ use stockmesh_types::{Reject, mention};
 
 use self::Form::{Changes, Message, Reference, Text};
 use super::traces::tell_sites;
+use crate::orders::list::notes;
 
 #[derive(Clone, Copy)]
 enum Form {
@@ -161,7 +162,13 @@ pub(super) async fn erase(desk: &Desk, hashes: Arc<BTreeSet<u64>>) -> Result<(),
             }
         }
     }
-    Ok(())
+    // Notes on orders are encrypted, so they are no place.
+    let (keys, for_writer) = (desk.keys.clone(), desk.keys.clone());
+    let found = desk.readers.read(move |connection| Ok(notes::mentioning(connection, &keys, &hashes)?)).await?;
+    if found.is_empty() {
+        return Ok(());
+    }
+    desk.writer.run(move |connection| Ok(notes::redact(connection, &for_writer, &found)?)).await
 }
 
 #[cfg(test)]

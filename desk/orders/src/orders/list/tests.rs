@@ -364,6 +364,23 @@ fn notes_are_encrypted_survive_a_rebuild_and_are_erased_with_their_customer() {
 }
 
 #[test]
+fn only_a_note_that_mentions_an_erased_person_loses_its_words() {
+    let mut shop = Shop::with(CAPABILITIES);
+    shop.trade();
+    let (keys, dana) = (Keys::open(&shop.dir.path().join("key")).unwrap(), Principal::parse("user/dana").unwrap());
+    let connection = shop.connection();
+    for (time_ms, text) in [(30, "A gift for Erin Smith"), (20, "Ring 01632 960871"), (10, "Erin rang")] {
+        let request = AddOrderNoteRequest { request_id: new_request_id(), order_id: "B".into(), text: text.into() };
+        notes::add(connection, &keys, &dana, &request, time_ms).unwrap();
+    }
+    let hashes = ["Erin Smith", "+44 1632 960871"].into_iter().flat_map(stockmesh_types::mention::hashes).collect();
+    notes::redact(connection, &keys, &notes::mentioning(connection, &keys, &hashes).unwrap()).unwrap();
+    let left: Vec<String> =
+        notes::of_order(connection, &keys, "B").unwrap().into_iter().map(|note| note.text).collect();
+    assert_eq!(left, ["[erased]", "[erased]", "Erin rang"]);
+}
+
+#[test]
 fn an_item_is_backordered_until_its_units_are_promised() {
     let mut shop = Shop::with(CAPABILITIES);
     let backordered = |shop: &mut Shop| -> Vec<i64> {
