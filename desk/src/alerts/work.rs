@@ -10,7 +10,6 @@ use desk_base::mail::{Draft, Mail, html};
 use kit::Desk;
 use kit::approvals::{Query, list};
 use kit::jobs::{Cause, Pace, Task};
-use kit::notes::Notes;
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
@@ -19,8 +18,9 @@ use stockmesh_desk_core::messages::Letter;
 use stockmesh_proto::desk::v1::Alert;
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::notes::show_in;
+use stockmesh_service::notes::{Words, replaced};
 use stockmesh_service::principal::Credentials;
+use stockmesh_types::exception::REOPENED;
 use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 
 use super::gather::gather;
@@ -53,6 +53,12 @@ fn interval(desk: &Desk) -> Duration {
     if tries { Duration::from_secs(1) } else { INTERVAL }
 }
 
+/// Leaves out the words that people typed. They may name a customer, and no erasure reaches a mailbox.
+fn for_mail(raised: Raised) -> Raised {
+    let end = raised.text.find(REOPENED).map_or(raised.text.len(), |at| at + REOPENED.trim_end_matches(": ").len());
+    Raised { text: replaced(&raised.text[..end], &Words::new()), ..raised }
+}
+
 /// The exceptions to mail to a recipient now, and the number of the last one examined; `None`: no mail is due.
 fn due(
     connection: &Connection,
@@ -70,7 +76,7 @@ fn due(
         let page = tables::open_after(connection, last, PAGE.min(MOST - found.len()), &ExceptionFilter::default())?;
         let Some(end) = page.last() else { break };
         last = end.raised.number;
-        found.extend(page.into_iter().map(|open| open.raised).filter(|raised| wants(&kept.alert, raised)));
+        found.extend(page.into_iter().map(|open| for_mail(open.raised)).filter(|raised| wants(&kept.alert, raised)));
     }
     Ok(Some((found, last)))
 }
@@ -116,9 +122,7 @@ async fn tell(desk: &Arc<Desk>, locale: &Locale) -> Result<(), Reject> {
     for kept in alerts {
         let day = today.clone();
         let read = move |connection: &Connection| Ok((due(connection, &kept, &day, minute)?, kept));
-        let (Some((mut raised, last)), kept) = desk.readers.read(read).await? else { continue };
-        let texts = raised.iter_mut().map(|one| &mut one.text).collect();
-        show_in(&Notes(desk.readers.clone()), texts).await;
+        let (Some((raised, last)), kept) = desk.readers.read(read).await? else { continue };
         let approvals = approvals(desk, &kept.alert).await?;
         if !raised.is_empty() || !approvals.is_empty() {
             let url = mail.settings.url.as_ref().map_or("", |url| url.trim_end_matches('/'));
@@ -196,6 +200,18 @@ mod tests {
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 419), None, "it is too early");
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 420), Some(vec![3, 7]));
         assert_eq!(numbers(kept("07:00", 0, "2026-12-24"), 900), None, "they had it today");
+    }
+
+    #[test]
+    fn a_mail_gets_no_typed_words() {
+        let history = History::of(
+            CAPABILITIES,
+            "INSERT INTO open_exception (source, id, code, node, order_id, text, since_ms) VALUES \
+             ('coordinator/1', '1', 1, 'store-1', '', 'late; opened again: Erin Smith rang; opened again: desk-note:0a', 0), \
+             ('node/store-1', '2', 1, 'store-1', '', 'held desk-note:0b', 0);",
+        );
+        let (found, _) = due(&history.open(), &kept("", 0, ""), "2026-12-24", 0).unwrap().unwrap();
+        assert_eq!(found.iter().map(|one| one.text.trim()).collect::<Vec<_>>(), ["late; opened again", "held"]);
     }
 
     #[test]
