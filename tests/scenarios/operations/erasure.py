@@ -51,7 +51,8 @@ ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
 # Its customer is not erased.
 OTHERS_ORDER = "WEB-1002"
 MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
-PAGES_WITH_WORDS = [MOVEMENTS, "/counts", "/journal"]
+VOIDED = "/receipts/receipt?site=york&id=till-1.9-0002.ABCD"
+PAGES_WITH_WORDS = [MOVEMENTS, VOIDED, "/counts", "/journal"]
 # Sent straight to the coordinator, whose older files keep it.
 STRAIGHT = "Okafor, Amara rang"
 # The text of a booking, which is plain in the site's feed.
@@ -249,6 +250,7 @@ class Scene:
             due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
             floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
         floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
+        self.owner.wait_for(r"Reason for the void\|Ms Zabriskie has no time", VOIDED)
         floor.step({"do": "cash-open", "name": "till-1", "amount": "80.00"})
         floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": PETTY_CASH})
         cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}

@@ -59,6 +59,7 @@ const PLACES: &[Place] = &[
     ("stock_movement", "reference", Reference),
     ("site_count", "details", Message("stockmesh.office.v1.StockCount", &[])),
     ("till_receipt", "body", Message("stockmesh.office.v1.TillReceipt", &[])),
+    ("till_receipt", "void_reason", Text),
 ];
 /// Long tables with their keys. They are searched in spans of [`SPAN`] rows.
 const LONG: [(&str, &str); 3] = [("action", "number"), ("fact", "id"), ("stock_movement", "id")];

@@ -42,7 +42,7 @@ impl Capability for Receipts {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, tables::VOID_REASONS]
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {

@@ -124,7 +124,7 @@ fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str)
     } } })) } }
 }
 
-fn details(visitor: &Visitor, NamedReceipt { receipt, customer }: &NamedReceipt) -> Html {
+fn details(visitor: &Visitor, NamedReceipt { receipt, customer, void_reason }: &NamedReceipt) -> Html {
     let customer =
         html! { @if !customer.is_empty() { a href={ "/customers/" (encoded(&receipt.customer_id)) } { (customer) } } };
     let till = receipt.id.split_once('.').map(|(drawer, _)| say::till(drawer)).unwrap_or_default();
@@ -143,6 +143,7 @@ fn details(visitor: &Visitor, NamedReceipt { receipt, customer }: &NamedReceipt)
             "Reason",
             &receipt.refund.as_ref().map(|refund| sentence(&refund.reason_code.replace('-', " "))).unwrap_or_default(),
         ),
+        ("Reason for the void", void_reason),
         ("Customer", &customer),
         ("Bought on", &bought),
     ]);
@@ -180,7 +181,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let items: Vec<String> = sold.chain(returned).map(|key| item_of(key).to_owned()).collect();
     let names = visitor.desk.readers.read(move |connection| Ok(catalog::variant_names(connection, items)?)).await?;
     let goods = Goods { visitor: &visitor, names };
-    let mut about = NamedReceipt { receipt: first.clone(), customer: found[0].customer.clone() };
+    let mut about = found[0].clone();
     about.receipt.refund = found.iter().find_map(|row| row.receipt.refund.clone());
     let content = html! { div.split {
         div.stack {

@@ -52,6 +52,10 @@ CREATE TABLE drawer_count (
 CREATE INDEX drawer_count_by_time ON drawer_count (time_ms, node, id);
 ";
 
+pub const VOID_REASONS: &str = "
+ALTER TABLE till_receipt ADD COLUMN void_reason TEXT NOT NULL DEFAULT '';
+";
+
 /// The form of a number or id that is stored and searched: `3-42` for `3-0042`, `3 42` and `till-1.3-0042.k7fq`.
 pub(super) fn number_key(text: &str) -> String {
     let number = receipt_number(text);
@@ -127,15 +131,29 @@ pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact)
     receipt.number = receipt_number(&receipt.id).to_owned();
     let TillReceipt { id, time_ms, customer_id, refund, .. } = &receipt;
     let (sale_node, sale_id) = refund.as_ref().map_or((node, id), |refund| (&refund.sale_node, &refund.sale_id));
-    let sql = "INSERT INTO till_receipt (node, id, is_refund, number, time_ms, sale_node, sale_id, customer, voided, body) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10) ON CONFLICT (node, id, is_refund) DO UPDATE SET \
+    let sql = "INSERT INTO till_receipt (node, id, is_refund, number, time_ms, sale_node, sale_id, customer, voided, body, void_reason) \
+               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (node, id, is_refund) DO UPDATE SET \
                voided = CASE WHEN ?9 = 1 THEN 1 ELSE till_receipt.voided END, \
+               void_reason = CASE WHEN ?9 = 1 THEN ?11 ELSE till_receipt.void_reason END, \
                time_ms = CASE WHEN ?9 = 1 THEN till_receipt.time_ms ELSE ?5 END, \
                body = CASE WHEN ?9 = 1 THEN till_receipt.body ELSE ?10 END";
     let (is_refund, voided, encoded) = (refund.is_some(), matches!(fact, Fact::SaleVoided(_)), receipt.encode_to_vec());
+    let void_reason = if let Fact::SaleVoided(void) = fact { void.reason.as_str() } else { "" };
     connection.execute(
         sql,
-        params![node, id, is_refund, number_key(id), time_ms, sale_node, sale_id, customer_id, voided, encoded],
+        params![
+            node,
+            id,
+            is_refund,
+            number_key(id),
+            time_ms,
+            sale_node,
+            sale_id,
+            customer_id,
+            voided,
+            encoded,
+            void_reason
+        ],
     )
 }
 
@@ -144,9 +162,12 @@ pub(super) fn receipt(row: &Row<'_>) -> Result<TillReceipt, StoreError> {
 }
 
 /// A receipt with its customer's name.
+#[derive(Clone)]
 pub struct NamedReceipt {
     pub receipt: TillReceipt,
     pub customer: String,
+    /// Words, or their reference.
+    pub void_reason: String,
 }
 
 /// Narrows a selection to a site, or else to the viewer's sites.
@@ -194,9 +215,11 @@ pub async fn receipts(
             selection = selection.and("customer IN (SELECT value FROM json_each(?))", &references);
         }
         let Batch { rows, next_page_token } =
-            selection.select(connection, from, &["node", "id", "is_refund"], |row| receipt(row).map(Some))?;
+            selection.select(connection, from, &["node", "id", "is_refund"], |row| {
+                Ok(Some((receipt(row)?, row.get::<String>("void_reason")?)))
+            })?;
         let mut named = Vec::with_capacity(rows.len());
-        for mut receipt in rows {
+        for (mut receipt, void_reason) in rows {
             if !sees_customers {
                 receipt.customer_id.clear();
             }
@@ -206,7 +229,7 @@ pub async fn receipts(
             } else {
                 String::new()
             };
-            named.push(NamedReceipt { receipt, customer });
+            named.push(NamedReceipt { receipt, customer, void_reason });
         }
         Ok(Batch { rows: named, next_page_token })
     };
