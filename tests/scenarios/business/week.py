@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from tests.support.cashier import Cashier
 from tests.support.checks import until
+from tests.support.driver import WIDE
 from tests.support.handheld import Hand
 from tests.support.office_staff import Stuck
 
@@ -76,6 +77,11 @@ class Week:
         self.office.inspect()
         self.office.press("Drawer counts")
         self.office.sees("the drawer is short", r"£176\.00 £174\.00 £2\.00 short")
+        browser = self.office.browser
+        browser.size((1200, 800))
+        hidden = browser.run("const end = (css) => document.querySelector(css).getBoundingClientRect().right; return end('[data-label=Difference]') - end('.scroll')")
+        browser.size(WIDE)
+        self.office.checks.that(hidden <= 0, f"the difference is in view on a laptop ({hidden} px over)")
 
     def adjust_stock(self) -> None:
         office = self.office

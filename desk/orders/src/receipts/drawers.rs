@@ -50,18 +50,10 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
                 Cell::text(count.counted_by.as_ref().map_or("", |person| &person.id)).note(notes.join("; "))
             })
         })
-        .column(wide("Float", "float"), amount(|count| count.float_minor))
-        .column(wide("Cash sales", "sales"), amount(|count| count.sales_minor))
-        .column(wide("Refunds", "refunds"), amount(|count| -count.refunds_minor))
-        .column(shown("Cash for orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
-        .column(shown("Paid in"), amount(|count| count.paid_in_minor - count.orders_in_minor))
-        .column(shown("Paid out"), amount(|count| count.orders_out_minor - count.paid_out_minor))
-        .column(Column::export_only("paid_in"), amount(|count| count.paid_in_minor))
-        .column(Column::export_only("paid_out"), amount(|count| -count.paid_out_minor))
-        .column(Column::export_only("of_which_orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
-        .column(Column::new("Expected", "expected"), amount(expected_minor))
-        .column(Column::new("Counted", "counted"), amount(|count| count.counted_minor))
-        .column(Column::new("Difference", "difference"), |row| {
+        // On the page the outcome comes first, because the last columns may be out of view.
+        .column(Column::page_only("Expected"), amount(expected_minor))
+        .column(Column::page_only("Counted"), amount(|count| count.counted_minor))
+        .column(Column::page_only("Difference"), |row| {
             of(row, |count| {
                 let (cell, size) = (
                     Cell::money(row.difference_minor, &count.currency_code),
@@ -73,6 +65,20 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
                     _ => cell.shown(badge(Tone::Stop, &format!("{size} short"))),
                 }
             })
+        })
+        .column(wide("Float", "float"), amount(|count| count.float_minor))
+        .column(wide("Cash sales", "sales"), amount(|count| count.sales_minor))
+        .column(wide("Refunds", "refunds"), amount(|count| -count.refunds_minor))
+        .column(shown("Cash for orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
+        .column(shown("Paid in"), amount(|count| count.paid_in_minor - count.orders_in_minor))
+        .column(shown("Paid out"), amount(|count| count.orders_out_minor - count.paid_out_minor))
+        .column(Column::export_only("paid_in"), amount(|count| count.paid_in_minor))
+        .column(Column::export_only("paid_out"), amount(|count| -count.paid_out_minor))
+        .column(Column::export_only("of_which_orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
+        .column(Column::export_only("expected"), amount(expected_minor))
+        .column(Column::export_only("counted"), amount(|count| count.counted_minor))
+        .column(Column::export_only("difference"), |row| {
+            of(row, |count| Cell::money(row.difference_minor, &count.currency_code))
         })
         .column(Column::export_only("earlier_counts"), move |row| {
             of(row, |count| Cell::text(earlier(visitor, count).join("; ")))
