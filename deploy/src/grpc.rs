@@ -3,6 +3,7 @@
 //! Must not know: people and their roles. The desk checks those.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
@@ -27,6 +28,9 @@ use crate::join::{self, Hub};
 use crate::launcher::{Launcher, fault};
 use crate::sites::SiteAdder;
 use crate::{network, tell, wire};
+
+/// Longest wait of a call for its restarts. A call that timed out would look refused, while its change goes on.
+const RESTARTS_WAIT: Duration = Duration::from_secs(10);
 
 /// Serves until the program ends.
 pub(crate) async fn serve(launcher: Arc<Launcher>, hub: Arc<Hub>, options: ServerOptions, listener: TcpListener) {
@@ -84,7 +88,7 @@ impl Handlers {
             return Ok(());
         }
         change.business = next;
-        change.commit().await.map_err(refused)
+        change.commit_within(RESTARTS_WAIT).await.map_err(refused)
     }
 }
 

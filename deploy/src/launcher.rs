@@ -332,11 +332,17 @@ impl Change {
     /// # Errors
     /// As [`Self::check`]; or a service did not start, and the change was undone.
     pub async fn commit(self) -> Result<(), Reject> {
+        self.commit_within(Duration::MAX).await
+    }
+
+    /// Like [`Self::commit`], but returns with [`Snapshot::changing`] set once the restarts have taken `limit`.
+    pub(crate) async fn commit_within(self, limit: Duration) -> Result<(), Reject> {
         let next = self.check().await?;
         let (answer, answered) = oneshot::channel();
         // A task of its own, so that a caller who goes away leaves no change half applied.
         tokio::spawn(self.apply(next, answer));
-        answered.await.unwrap_or_else(|_| Err(Reject::new(Reason::ShuttingDown, "Stockmesh is stopping")))
+        let Ok(answer) = tokio::time::timeout(limit, answered).await else { return Ok(()) };
+        answer.unwrap_or_else(|_| Err(Reject::new(Reason::ShuttingDown, "Stockmesh is stopping")))
     }
 
     async fn apply(mut self, mut next: Snapshot, answer: oneshot::Sender<Result<(), Reject>>) {

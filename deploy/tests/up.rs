@@ -96,8 +96,17 @@ fn pid(business: &BusinessProfile, name: &str) -> u32 {
     business.processes.iter().find(|process| process.name == name).unwrap().pid
 }
 
-/// Posts the owner's form, and returns the status code.
-async fn welcome(host: &str, token: &str, name: &str) -> String {
+/// Sends a request to the pages, and returns the status code and the cookie that the answer sets.
+async fn ask(host: &str, request: &str) -> (String, String) {
+    let (mut stream, mut answer) = (TcpStream::connect(host).await.unwrap(), String::new());
+    stream.write_all(request.as_bytes()).await.unwrap();
+    stream.read_to_string(&mut answer).await.unwrap();
+    let cookie = answer.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+    (answer.split(' ').nth(1).unwrap().to_owned(), cookie.unwrap_or_default().to_owned())
+}
+
+/// Posts the owner's form.
+async fn welcome(host: &str, token: &str, name: &str) -> (String, String) {
     let password = "four+words+are+enough";
     let form = format!("token={token}&name={name}&password={password}&repeated={password}");
     let request = format!(
@@ -105,10 +114,7 @@ async fn welcome(host: &str, token: &str, name: &str) -> String {
          content-type: application/x-www-form-urlencoded\r\ncontent-length: {}\r\n\r\n{form}",
         form.len()
     );
-    let (mut stream, mut answer) = (TcpStream::connect(host).await.unwrap(), String::new());
-    stream.write_all(request.as_bytes()).await.unwrap();
-    stream.read_to_string(&mut answer).await.unwrap();
-    answer.split(' ').nth(1).unwrap().to_owned()
+    ask(host, &request).await
 }
 
 /// Chooses currency and time zone, and adds a store.
@@ -166,6 +172,30 @@ async fn a_change_is_undone(folder: &Folder) {
     assert_eq!(business.time_zone, "Europe/London");
     assert!(status(folder.root()).await.0);
     std::fs::remove_file(own).unwrap();
+}
+
+/// A paused service holds the restarts up, as a busy machine does.
+async fn a_slow_restart_is_answered_and_forms_wait_for_it(folder: &Folder, host: &str, cookie: &str) {
+    let forms_answer = async |code: &str| {
+        for form in ["approvals", "company", "companies"] {
+            let request =
+                format!("GET /setup/{form} HTTP/1.1\r\nhost: {host}\r\ncookie: {cookie}\r\nconnection: close\r\n\r\n");
+            assert_eq!(ask(host, &request).await.0, code, "{form}");
+        }
+    };
+    let mut launcher = client(folder, LAUNCHER);
+    let before = settled(&mut launcher).await;
+    let finance = pid(&before, "finance");
+    signal(finance, Signal::SIGSTOP);
+    let one_person = Some(!before.one_person);
+    let request = UpdateBusinessRequest { base_version: before.version, one_person, ..Default::default() };
+    let answer = launcher.update_business(request).await.unwrap().into_inner().business.unwrap();
+    assert!(answer.changing && pid(&answer, "finance") == finance, "the answer waited for finance");
+    forms_answer("202").await;
+    signal(finance, Signal::SIGCONT);
+    let after = settled(&mut launcher).await;
+    assert_eq!((Some(after.one_person), after.undone.as_str()), (one_person, ""));
+    forms_answer("200").await;
 }
 
 /// A channel to one of the business's services, with every role.
@@ -249,9 +279,10 @@ async fn scenario(dir: &Path) {
     let second = stockmesh("up", dir).output().await.unwrap();
     assert!(String::from_utf8_lossy(&second.stderr).contains("already runs"), "{second:?}");
 
-    assert_eq!(welcome(host, "guessed", "eve").await, "404");
-    assert_eq!(welcome(host, token, "dana").await, "303");
-    assert_eq!(welcome(host, token, "eve").await, "404", "the link works once");
+    assert_eq!(welcome(host, "guessed", "eve").await.0, "404");
+    let (code, cookie) = welcome(host, token, "dana").await;
+    assert_eq!(code, "303");
+    assert_eq!(welcome(host, token, "eve").await.0, "404", "the link works once");
 
     let business = set_up(&folder).await;
     signal(pid(&business, "node-leeds"), Signal::SIGKILL);
@@ -271,6 +302,7 @@ async fn scenario(dir: &Path) {
     let mut up = Up::start(dir);
     assert_eq!(up.says("Stockmesh is open: ").await, format!("http://{host}/"));
     sites_are_finished(&folder).await;
+    a_slow_restart_is_answered_and_forms_wait_for_it(&folder, host, &cookie).await;
     assert!(status(dir).await.0);
     signal(up.child.id().unwrap(), Signal::SIGTERM);
     assert!(up.child.wait().await.unwrap().success());

@@ -8,6 +8,7 @@ use desk_supply::purchases;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
+use kit::web::service_client::is_down;
 use kit::web::{Editor, Field, Head, Reply, Tone, card, hidden, link_row, notice, row};
 use maud::{Html, html};
 use stockmesh_office_proto::v1::{ApprovalRules, ApprovalStyle, BusinessProfile, UpdateBusinessRequest};
@@ -167,6 +168,11 @@ async fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) ->
         }
     };
     let currency = if business.currency_code.is_empty() { visitor.locale.currency() } else { &business.currency_code };
+    let others = match elsewhere(visitor, currency).await {
+        // A refused form keeps its entries, also while the coordinator restarts.
+        Err(reject) if is_down(&reject) => notice(Tone::Neutral, &reject.message),
+        others => others?,
+    };
     let content = html! {
         @if is_stuck { (notice(Tone::Care, "Nobody else can approve yet, so your changes would wait. Choose another way, or add a colleague under People.")) }
         div.split.even {
@@ -175,7 +181,7 @@ async fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) ->
                 (group("In the office, one person may alone", &[PRICE, ORDER_DISCOUNT, PAYMENT, BILL, ADJUSTMENT]))
                 (group("At a site, one person may alone", &[TILL_DISCOUNT, GIFT_CARD, WRITE_OFF, CASH]))
             }
-            div.stack { (elsewhere(visitor, currency).await?) (group("Safeguards", &[APPOINT, SURPLUS])) }
+            div.stack { (others) (group("Safeguards", &[APPOINT, SURPLUS])) }
         }
     };
     let main = match &allowed {
@@ -192,6 +198,9 @@ async fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) ->
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let business = change::business(&visitor.desk).await?;
+    if business.changing {
+        return Ok(pages::after_restart(&visitor));
+    }
     let editor = Editor::new(&visitor.locale).with(&VERSION, business.version.to_string());
     let editor =
         values(&business).into_iter().fold(editor, |editor, (name, value)| editor.with(&Field::hidden(name), value));
@@ -211,6 +220,8 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
     };
     match saved.await {
         Ok(business) => Ok(pages::finish(&visitor, &business, Flash::done(say::SAVED))),
-        Err(reject) => page(&visitor, &business, &pages::refused(editor, reject, business.version)).await,
+        Err(reject) => {
+            page(&visitor, &business, &pages::refused(editor, reject, pages::settled_version(&business))).await
+        }
     }
 }

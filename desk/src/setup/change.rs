@@ -230,7 +230,8 @@ pub async fn change(client: &ServiceClient, request: UpdateBusinessRequest) -> R
         return Ok(before);
     }
     if request.base_version != before.version {
-        return Err(Reject::new(Reason::RevisionChanged, say::CHANGED_MEANWHILE));
+        let message = if before.changing { say::STILL_APPLYING } else { say::CHANGED_MEANWHILE };
+        return Err(Reject::new(Reason::RevisionChanged, message));
     }
     let has_provider = desk.config.get::<Option<people::provider::Settings>>().is_some();
     if has_provider && request.approvals.is_some_and(|rules| rules.style() == ApprovalStyle::Owner) {

@@ -48,6 +48,9 @@ fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) -> Reply
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let business = change::business(&visitor.desk).await?;
+    if business.changing {
+        return Ok(pages::after_restart(&visitor));
+    }
     let mut editor = Editor::new(&visitor.locale).with(&VERSION, business.version.to_string());
     let chosen = business.entities.iter().find(|entity| entity.legal_entity == visitor.query.get("id"));
     for (name, value) in chosen.map(change::entity_values).unwrap_or_default() {
@@ -80,5 +83,5 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
         Err(reject) => reject,
     };
     let business = change::business(&visitor.desk).await?;
-    page(&visitor, &business, &pages::refused(editor, reject, business.version))
+    page(&visitor, &business, &pages::refused(editor, reject, pages::settled_version(&business)))
 }

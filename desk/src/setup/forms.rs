@@ -182,6 +182,9 @@ async fn page(part: Part, visitor: &Visitor, business: &BusinessProfile, editor:
 async fn show(part: Part, visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let business = change::business(&visitor.desk).await?;
+    if business.changing {
+        return Ok(pages::after_restart(&visitor));
+    }
     let mut editor = Editor::new(&visitor.locale).with(&VERSION, business.version.to_string());
     for (name, value) in change::values(&business) {
         editor = editor.with(&Field::hidden(name), value);
@@ -281,7 +284,7 @@ async fn submit(part: Part, visitor: Visitor, form: Form) -> Reply {
         reject.message = format!("{}. {}", reject.message.trim_end_matches('.'), say::ENTER_AGAIN);
     }
     let business = change::business(&visitor.desk).await?;
-    let editor = pages::refused(editor, reject, business.version);
+    let editor = pages::refused(editor, reject, pages::settled_version(&business));
     page(part, &visitor, &business, &editor).await
 }
 

@@ -151,6 +151,11 @@ pub fn finish(visitor: &Visitor, business: &BusinessProfile, outcome: Flash) -> 
     if business.changing { waiting_page(WAIT, html! {}) } else { visitor.finish(ADDRESS, Ok(outcome)) }
 }
 
+/// Stands in for a form of the business while services restart. The desk restarts last, and would cut off a save.
+pub fn after_restart(visitor: &Visitor) -> Response {
+    waiting_page(&visitor.query.address_with(&visitor.path, &[]), html! {})
+}
+
 pub async fn wait(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let business = change::business(&visitor.desk).await?;
@@ -175,6 +180,11 @@ pub fn refused(editor: Editor, reject: Reject, version: u64) -> Editor {
     let is_stale = reject.reason == Reason::RevisionChanged;
     editor.refuse(reject);
     if is_stale { editor.with(&VERSION, version.to_string()) } else { editor }
+}
+
+/// The version for a refused form. During a restart it is a stale one, for the reason of [`after_restart`].
+pub fn settled_version(business: &BusinessProfile) -> u64 {
+    business.version.saturating_sub(business.changing.into())
 }
 
 pub fn seen_version(editor: &Editor) -> u64 {

@@ -63,6 +63,8 @@ pub const NOT_SHOWN: &str = "Not shown";
 pub const ENTERED: &str = "entered";
 pub const SOME_FILE: &str = "the coordinator's settings file";
 pub const CHANGED_MEANWHILE: &str = "Somebody changed the set-up meanwhile. Save again to put your entries in force.";
+pub const STILL_APPLYING: &str =
+    "The set-up changed after you opened this page, and Stockmesh is restarting. Save again in a minute.";
 pub const NEEDS_PERSON: &str = "Only a person may change the set-up.";
 pub const NEEDS_CONTROLLER: &str = "Only a controller or an owner may change this.";
 pub const NEEDS_OPERATOR: &str = "Only an operator or an owner may change this.";
