@@ -79,7 +79,8 @@ class Week:
         self.office.sees("the drawer is short", r"£176\.00 £174\.00 £2\.00 short")
         browser = self.office.browser
         browser.size((1200, 800))
-        hidden = browser.run("const end = (css) => document.querySelector(css).getBoundingClientRect().right; return end('[data-label=Difference]') - end('.scroll')")
+        end = "document.querySelector('{}').getBoundingClientRect().right".format
+        hidden = browser.run(f"return {end('[data-label=Difference]')} - {end('.scroll')}")
         browser.size(WIDE)
         self.office.checks.that(hidden <= 0, f"the difference is in view on a laptop ({hidden} px over)")
 
