@@ -49,8 +49,11 @@ OF_AMARA, OF_DALES = r"amara.okafor|1632 960100", "dales outfitters"
 # What an invoice keeps: whole fields, after their length or in quotes.
 ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather Row')
 ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
+# Its customer is not erased.
+OTHERS_ORDER = "WEB-1002"
 MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
-PAGES_WITH_WORDS = [MOVEMENTS, "/counts", "/journal"]
+VOIDED = "/receipts/receipt?site=york&id=till-1.9-0002.ABCD"
+PAGES_WITH_WORDS = [MOVEMENTS, VOIDED, "/counts", "/journal"]
 # Sent straight to the coordinator, so it enters the Raft log.
 STRAIGHT = "Okafor, Amara rang"
 # The text of a booking.
@@ -115,7 +118,7 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 
 class Scene:
     def __init__(self, shop: Shop) -> None:
-        self.shop, self.orders, self.customer = shop, ["WEB-1001", "TRADE-1014"], ""
+        self.shop, self.orders, self.customer = shop, ["WEB-1001", OTHERS_ORDER, "TRADE-1014"], ""
         self.owner = PageUser(f"http://{shop.settings('desk')['pages']['listen']}")
         self.owner.submit("/sign-in", {"name": shop.name, "password": shop.password})
         sample = json.loads((shop.folder / "sample.json").read_text())
@@ -187,7 +190,8 @@ class Scene:
         held = self.owner.call("OrderHoldService/HoldOrder", {"order_id": "E-1", "reason": "fraud", "note": ABOUT_ERIN})
         expect(ABOUT_ERIN in json.dumps(held), f"the answer lacks the note: {held}")
         self.owner.wait_for(ABOUT_ERIN, "/orders/E-1")
-        self.owner.call("OrderListService/AddOrderNote", {"order_id": "E-1", "text": ABOUT_ERIN})
+        for order_id in ("E-1", OTHERS_ORDER):
+            self.owner.call("OrderListService/AddOrderNote", {"order_id": order_id, "text": ABOUT_ERIN})
         for reason in ("fraud", "review"):
             self.owner.call("OrderHoldService/LiftHold", {"order_id": "E-1", "reason": reason})
         self.ship("E-1")
@@ -247,6 +251,7 @@ class Scene:
             due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
             floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
         floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
+        self.owner.wait_for(r"Reason for the void\|Ms Zabriskie has no time", VOIDED)
         floor.step({"do": "cash-open", "name": "till-1", "amount": "80.00"})
         floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": PETTY_CASH})
         cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}
@@ -376,6 +381,7 @@ class Scene:
             self.erase(customer)
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody))
+        expect("[erased]" in self.owner.open(f"/orders/{OTHERS_ORDER}"), "the note on another customer's order is gone")
         eventually("the coordinator's own words", lambda: self.places(STRAIGHT.lower()), seconds=180)
         expect(all("[erased]" in text for text in self.exported_cash_notes()), "an export keeps the cash note")
         eventually("the copy of the log of pages", self.pages_only_in_the_copy)
