@@ -24,7 +24,7 @@ use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
 use crate::process::ServiceKind;
 use crate::settings::{Overrides, local};
-use crate::{join, sample, tell};
+use crate::{join, sample, sites, tell};
 
 /// Runs a retail business on this machine: stock, orders, tills and books
 #[derive(Parser)]
@@ -107,7 +107,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Up(UpArgs { listen, name, port, database, .. }) => {
             sample::prepare(&folder, is_sample)?;
             runtime
-                .block_on(up(UpOptions { folder, program, listen, name, port, database }))
+                .block_on(up(UpOptions { folder, program, listen, name, port, database, amend: None }))
                 .map(|()| ExitCode::SUCCESS)
         }
         Command::Completions(shell) => {
@@ -153,6 +153,7 @@ async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<PathBuf> {
     if !launcher.start().await? {
         tell("Not every service has started. Stockmesh keeps trying.");
     }
+    tokio::spawn(sites::relocate::run(Arc::clone(launcher)));
     let (folder, machine) = (launcher.folder(), launcher.snapshot().business.machine);
     let url = machine.url(machine.pages_port);
     let is_sample = sample::open(launcher).await?;

@@ -22,7 +22,7 @@ use crate::join::Hub;
 use crate::process::ServiceKind;
 use crate::settings::{self, DESK, Locked, Overrides, PAGES, ProcessSettings, Surroundings};
 use crate::supervisor::{Health, Supervisor};
-use crate::{grpc, page_ports, takeover, tell};
+use crate::{grpc, page_ports, small_shop, tell};
 
 /// Certificate of the launcher's service and of its command line. Its kind is `desk`, because only services may call that service.
 pub const LAUNCHER: &str = "launcher";
@@ -33,7 +33,10 @@ const DESK_GRACE: Duration = Duration::from_secs(1);
 const CALL_DEADLINE: Duration = Duration::from_secs(10);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
-/// Options of `stockmesh up`.
+/// A program's last word on the settings of each process. Unlike the operator's files, it is not stored.
+pub type Amend = Box<dyn Fn(&mut ProcessSettings) + Send + Sync>;
+
+/// Options of `stockmesh up` and `stockmesh-sim up`.
 pub struct UpOptions {
     /// The business's folder.
     pub folder: Folder,
@@ -47,6 +50,8 @@ pub struct UpOptions {
     pub port: Option<u16>,
     /// The desk's database, which is remembered.
     pub database: DatabaseArgs,
+    /// Settings that hold only while this program runs the business.
+    pub amend: Option<Amend>,
 }
 
 /// The business as it was last stored.
@@ -60,7 +65,8 @@ pub struct Snapshot {
     pub changing: bool,
     /// Reason for which the last change was undone; empty: it holds.
     pub undone: String,
-    processes: Vec<ProcessSettings>,
+    /// Settings of this machine's processes.
+    pub processes: Vec<ProcessSettings>,
     pub(crate) surroundings: Arc<Surroundings>,
 }
 
@@ -68,6 +74,7 @@ pub struct Snapshot {
 pub struct Launcher {
     folder: Folder,
     operator: Security,
+    amend: Option<Amend>,
     snapshot: watch::Sender<Snapshot>,
     health: watch::Receiver<Health>,
     /// Held for the whole of a change.
@@ -90,9 +97,9 @@ pub(crate) fn fault(error: &anyhow::Error) -> Reject {
 
 /// Begins a business in a folder that holds none.
 fn create(folder: &Folder) -> anyhow::Result<Business> {
-    if let Some(business) = takeover::of_simulator(folder)? {
+    if small_shop::is_released(folder) {
         tell("Taking over the simulator's shop, with its data and accounts.");
-        return Ok(business);
+        return small_shop::create(folder);
     }
     for entry in folder.root().read_dir()? {
         let name = entry?.file_name().to_string_lossy().into_owned();
@@ -135,7 +142,7 @@ fn relocate(business: &mut Business, listen: Option<IpAddr>, name: Option<String
 }
 
 /// Generates the settings of a business, and issues the certificates that they name.
-fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
+fn prepare(folder: &Folder, business: Business, amend: Option<&Amend>) -> anyhow::Result<Snapshot> {
     let desk_data = folder.data(DESK);
     let key_file = desk_data.join("customers.key");
     // A new key would make the customers in an existing store unreadable.
@@ -148,7 +155,10 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
     let customer_key = folder::read(&key_file)?.unwrap_or_default();
     let surroundings =
         Surroundings { folder: folder.clone(), desk_key, customer_key, overrides: Overrides::read(folder)? };
-    let processes = settings::generate(&business, &surroundings);
+    let mut processes = settings::generate(&business, &surroundings);
+    if let Some(amend) = amend {
+        processes.iter_mut().for_each(amend);
+    }
     processes.iter().try_for_each(ProcessSettings::write_checked_secrets)?;
     let locked = surroundings.overrides.locked();
     let surroundings = Arc::new(surroundings);
@@ -159,7 +169,7 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
 
 /// The processes that a business runs on this machine, with their certificates issued.
 pub(crate) fn processes(folder: &Folder, business: Business) -> anyhow::Result<Vec<ProcessSettings>> {
-    Ok(prepare(folder, business)?.processes)
+    Ok(prepare(folder, business, None)?.processes)
 }
 
 /// Issues the certificates that are missing or end soon.
@@ -195,7 +205,7 @@ impl Launcher {
     /// # Errors
     /// A folder that is in use or holds something else, or settings that a service refuses.
     pub async fn open(options: UpOptions) -> anyhow::Result<Arc<Self>> {
-        let UpOptions { folder, program, listen, name, port, database } = options;
+        let UpOptions { folder, program, listen, name, port, database, amend } = options;
         let lock = folder.lock()?;
         let mut business = match Business::load(&folder)? {
             Some(business) => business,
@@ -213,7 +223,7 @@ impl Launcher {
         }
         crate::backup::drop_stale_log(&folder)?;
         database::choose(&folder, &mut business, database)?;
-        let snapshot = prepare(&folder, business)?;
+        let snapshot = prepare(&folder, business, amend.as_ref())?;
         let operator = security(&folder, OPERATOR)?;
         let supervisor = Supervisor::new(folder.clone(), program, operator.clone());
         for process in &snapshot.processes {
@@ -224,7 +234,7 @@ impl Launcher {
         snapshot.business.save(&folder)?;
         let (health, snapshot) = (supervisor.health(), watch::Sender::new(snapshot));
         let supervisor = Arc::new(Mutex::new(supervisor));
-        Ok(Arc::new(Self { folder, operator, snapshot, health, supervisor, _lock: lock }))
+        Ok(Arc::new(Self { folder, operator, amend, snapshot, health, supervisor, _lock: lock }))
     }
 
     /// Starts the launcher's own service and all processes. Returns whether all serve; the others are tried again.
@@ -316,7 +326,8 @@ impl Change {
     /// # Errors
     /// A service's objection, or a fault in the operator's files.
     pub async fn check(&self) -> Result<Snapshot, Reject> {
-        let next = prepare(&self.launcher.folder, self.business.clone()).map_err(|error| fault(&error))?;
+        let Launcher { folder, amend, .. } = &*self.launcher;
+        let next = prepare(folder, self.business.clone(), amend.as_ref()).map_err(|error| fault(&error))?;
         for process in &next.processes {
             if !self.supervisor.runs(process)
                 && let Some(objection) = self.supervisor.objection(process).await.map_err(|error| fault(&error))?

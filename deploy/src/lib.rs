@@ -10,7 +10,7 @@
 //!   launcher                                 one change at a time: check, store, restart, undo
 //!    │
 //!   business ──> settings ──> supervisor ──> process, log
-//!   (stored)     (pure)       certificates
+//!   (stored)     (pure)       certificates    small_shop: the business of `stockmesh-sim up`
 //! ```
 //!
 //! Must not know: stock, orders and books (only `sample` enters some), or the simulator. Only the simulator and the tests import this package.
@@ -33,9 +33,11 @@ pub mod sample;
 pub mod service;
 pub mod settings;
 mod sites;
+pub mod small_shop;
 pub mod supervisor;
-mod takeover;
 mod wire;
+
+pub use wire::postal_address;
 
 /// Prints a line for the operator. A closed terminal or a full disk must not end the business, so errors are dropped.
 pub(crate) fn tell(line: impl std::fmt::Display) {

@@ -324,7 +324,9 @@ pub(crate) fn node_kind(kind: SiteKind) -> NodeKind {
     }
 }
 
-pub(crate) fn postal_address(address: &Address) -> PostalAddress {
+/// An address as messages have it.
+#[must_use]
+pub fn postal_address(address: &Address) -> PostalAddress {
     let Address { lines, city, postal_code, region, country } = address.clone();
     PostalAddress { lines, city, postal_code, region, country_code: country }
 }

@@ -13,7 +13,7 @@ use crate::bench::BenchArgs;
 use crate::chaos::ChaosArgs;
 use crate::demo::{self, DemoOptions, DemoResult, Faults, Pace};
 use crate::load::LoadArgs;
-use crate::network::{Network, ServiceKind};
+use crate::network::{Network, ServiceKind, certificates};
 use crate::report::{Figures, html, json, summary};
 use crate::stories::StoriesArgs;
 use crate::streams::generate::{GenerateOptions, generate};
@@ -205,7 +205,9 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(code) => return code,
     };
     let outcome = match cli.command {
-        Command::Up(args) => up(&args),
+        Command::Up(UpArgs { data, governed, governed_all }) => {
+            crate::shop::up(&data, governed || governed_all, governed_all).map(|()| true)
+        }
         Command::Demo(args) => run(&args),
         Command::Replay(args) => replay(&args),
         Command::Faults(args) => faults(&args),
@@ -235,12 +237,6 @@ fn said_once(error: &anyhow::Error) -> String {
         text if text.contains(&cause) => said,
         text => format!("{text}: {cause}"),
     })
-}
-
-fn up(args: &UpArgs) -> anyhow::Result<bool> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("no runtime")?;
-    runtime.block_on(crate::shop::up(&args.data, args.governed || args.governed_all, args.governed_all))?;
-    Ok(true)
 }
 
 fn run(args: &DemoArgs) -> anyhow::Result<bool> {
@@ -405,11 +401,8 @@ async fn keep(network: &mut Network) -> anyhow::Result<()> {
         let nodes = if kind == ServiceKind::Node { format!("  {}", nodes.join(", ")) } else { String::new() };
         println!("  {address:<18}{name}{nodes}");
     }
-    let certificates = network.dir().join("certificates");
     println!("To call it:");
-    for (flag, file) in [("CA", "ca"), ("CERT", "simulator"), ("KEY", "simulator-key")] {
-        println!("  export STOCKMESH_TLS_{flag}={}", certificates.join(format!("{file}.pem")).display());
-    }
+    certificates::print_exports(network.dir());
     if let Some(pages) = network.pages() {
         let password = crate::shop::open_desk(network.clients(), network.dir()).await?;
         println!("Pages: {pages}  (name {}, password {password})", crate::shop::PERSON);

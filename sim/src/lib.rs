@@ -11,7 +11,7 @@
 //!   checks ─── one guarantee to a file, over the evidence     report: summary, page, JSON
 //!
 //!   bench ──── a coordinator group under load: orders a second, latency      load: scenarios in open loop, limits, the knee
-//!   shop ───── a small persistent network, with sample customers and orders to browse
+//!   shop ───── the launcher's small shop, with sample customers and orders to browse
 //!   chaos ──── a package of its own: whole networks from one seed, without processes, with all faults, and the invariants
 //!   stories ── hard cases of retail on such a network without faults, checked in the books to the cent
 //! ```

@@ -31,7 +31,7 @@ use crate::settings::{DESK, FINANCE};
 use crate::{launcher, tell};
 
 /// File with the release that last ran the folder.
-pub(super) const LAST_RELEASE: &str = "release";
+pub(crate) const LAST_RELEASE: &str = "release";
 /// File with the path of the new program. It exists until that has started the services, and is emptied if it can't be run.
 pub(super) const REQUEST: &str = "upgrade-request";
 /// Variable that tells the new launcher that `upgrade` has taken the backup.

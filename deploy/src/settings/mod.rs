@@ -31,7 +31,7 @@ pub const FINANCE: &str = "finance";
 /// Name of the certificate of all pages.
 pub const PAGES: &str = "pages";
 /// Folder for mails while there is no mail server.
-const MAILS: &str = "mails";
+pub const MAILS: &str = "mails";
 /// Id of the desk, and of finance.
 pub(crate) const MAIN: &str = "main";
 pub(crate) const GROUP: u32 = 1;
@@ -142,6 +142,21 @@ pub(crate) fn insert(table: &mut Table, key: &str, value: impl Into<Value>) {
 }
 
 impl ProcessSettings {
+    /// The settings that every service has: a port on loopback, and its data and certificate in the folder.
+    #[must_use]
+    pub fn new(folder: &Folder, name: &str, kind: ServiceKind, port: u16, principal: Principal) -> Self {
+        let (table, secrets) = (Table::new(), BTreeMap::new());
+        let mut process = Self { name: name.to_owned(), kind, address: local(port), principal, table, secrets };
+        process.set("listen", local(port));
+        process.set("group", GROUP);
+        process.set_path("data_dir", &folder.data(name));
+        let (cert, key) = paths(&folder.certificates(), name);
+        process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
+        process.set_path("tls.cert", &cert);
+        process.set_path("tls.key", &key);
+        process
+    }
+
     /// Writes the secrets that the service reads when it only checks its settings. The others wait until it starts.
     pub(crate) fn write_checked_secrets(&self) -> anyhow::Result<()> {
         let is_checked =
@@ -152,7 +167,8 @@ impl ProcessSettings {
             .try_for_each(|(file, secret)| folder::write(file, secret))
     }
 
-    fn set(&mut self, key: &str, value: impl Into<Value>) {
+    /// Sets the value at a dotted key.
+    pub fn set(&mut self, key: &str, value: impl Into<Value>) {
         insert(&mut self.table, key, value);
     }
 
@@ -170,7 +186,8 @@ impl ProcessSettings {
         }
     }
 
-    fn set_path(&mut self, key: &str, path: &Path) {
+    /// Sets a path at a dotted key.
+    pub fn set_path(&mut self, key: &str, path: &Path) {
         self.set(key, path.display().to_string());
     }
 
@@ -227,20 +244,12 @@ struct Generator<'a> {
 
 impl Generator<'_> {
     fn process(&self, name: &str, kind: ServiceKind, port: u16, principal: Principal) -> ProcessSettings {
-        let folder = &self.surroundings.folder;
-        let (table, secrets) = (Table::new(), BTreeMap::new());
-        let mut process =
-            ProcessSettings { name: name.to_owned(), kind, address: local(port), principal, table, secrets };
+        let mut process = ProcessSettings::new(&self.surroundings.folder, name, kind, port, principal);
         // Nobody dials this machine's nodes. With one address in `--listen`, the launcher relays from there.
         let listen = self.business.machine.listen;
-        let is_open = kind != ServiceKind::Node && listen.is_unspecified() && self.business.takes_machines();
-        process.set("listen", if is_open { SocketAddr::new(listen, port).to_string() } else { local(port) });
-        process.set("group", GROUP);
-        process.set_path("data_dir", &folder.data(name));
-        let (cert, key) = paths(&folder.certificates(), name);
-        process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
-        process.set_path("tls.cert", &cert);
-        process.set_path("tls.key", &key);
+        if kind != ServiceKind::Node && listen.is_unspecified() && self.business.takes_machines() {
+            process.set("listen", SocketAddr::new(listen, port).to_string());
+        }
         process
     }
 
@@ -268,8 +277,8 @@ impl Generator<'_> {
         process.set("finance", vec![MAIN]);
         process.set("desk", vec![MAIN]);
         process.set("replicas", replica_rows(&self.business.members()));
-        if self.business.machine.replica_ports.len() == 1 && !self.business.fleet.is_replicated {
-            // A sole replica has no leader to watch, and slow ticks save idle processor time.
+        if !self.business.fleet.is_replicated {
+            // Replicas of one machine have no other machine's loss to notice, and slow ticks save idle processor time.
             process.set("tick_ms", 200_u32);
             process.set("election_ticks", 4_u32);
         }

@@ -8,7 +8,7 @@
 
 mod admit;
 pub(crate) mod companies;
-mod relocate;
+pub(crate) mod relocate;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,7 +48,6 @@ impl SiteAdder {
         let outcome = watch::Sender::new(Outcome::default());
         let adder = Arc::new(Self { launcher: Arc::clone(launcher), requested: Notify::new(), outcome });
         tokio::spawn(Arc::clone(&adder).run());
-        tokio::spawn(relocate::run(Arc::clone(launcher)));
         adder
     }
 

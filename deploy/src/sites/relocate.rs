@@ -66,9 +66,7 @@ async fn mend(launcher: &Launcher, business: &Business) -> Result<(), Status> {
 }
 
 /// Runs until all sites are mended.
-pub(super) async fn run(launcher: Arc<Launcher>) {
-    // The services have started once a change can begin.
-    drop(launcher.change().await);
+pub(crate) async fn run(launcher: Arc<Launcher>) {
     let mut failures = 0;
     while mend(&launcher, &launcher.snapshot().business).await.is_err() {
         tokio::time::sleep(Duration::from_millis(RETRY.delay_ms(failures).unsigned_abs())).await;

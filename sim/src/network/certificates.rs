@@ -1,38 +1,36 @@
 //! Certificates of a network's processes and of the simulator, issued by the network's own development CA.
 
-use std::path::Path;
-
 use stockmesh::certificates::{Certificates, principal};
-use stockmesh_service::certs::DevCa;
-use stockmesh_types::{Principal, PrincipalKind};
+use stockmesh::folder::Folder;
+use stockmesh::settings::ProcessSettings;
+use stockmesh_types::PrincipalKind;
 
-use super::layout::Layout;
-use super::{DESK, FINANCE, GROUP, REPLICAS};
+use super::FINANCE;
+use super::config::hosted;
 
 /// Name of the simulator's own certificate.
 pub const SIMULATOR: &str = "simulator";
 /// Name of the certificate with which the checks read the heads of feeds, as their consumer would.
 pub const AUDITOR: &str = "auditor";
 
-/// Creates the CA and a certificate named after each process. Existing certificates are kept until they end soon.
-///
-/// # Errors
-/// Files that can't be read or written.
-pub fn issue(dir: &Path, layout: &Layout) -> anyhow::Result<DevCa> {
-    let ca = Certificates::open(dir, "Stockmesh development CA")?;
-    let issue = |name: &str, principals: &[Principal]| ca.ensure(name, principals, &[]);
-    for replica in 1..=REPLICAS {
-        let name = super::config::replica_name(replica);
-        issue(&name, &[principal(PrincipalKind::Coordinator, &GROUP.to_string())])?;
+/// Creates the CA, the simulator's certificates, and one named after each process. Existing certificates are kept until they end soon.
+pub(crate) fn issue(folder: &Folder, processes: &[ProcessSettings]) -> anyhow::Result<()> {
+    let ca = Certificates::open(&folder.certificates(), "Stockmesh development CA")?;
+    for process in processes {
+        let nodes: Vec<_> = hosted(process).iter().map(|node| principal(PrincipalKind::Node, node)).collect();
+        ca.ensure(
+            &process.name,
+            if nodes.is_empty() { std::slice::from_ref(&process.principal) } else { &nodes },
+            &[],
+        )?;
     }
-    for (host, nodes) in layout.processes() {
-        let hosted: Vec<_> = nodes.iter().map(|node| principal(PrincipalKind::Node, &node.node)).collect();
-        issue(&super::config::node_process_name(&host), &hosted)?;
+    ca.ensure(AUDITOR, &[principal(PrincipalKind::Finance, FINANCE)], &[])?;
+    ca.ensure(SIMULATOR, &[PrincipalKind::System, PrincipalKind::User].map(|kind| principal(kind, SIMULATOR)), &[])
+}
+
+/// Prints the variables with which command lines use the simulator's certificate.
+pub(crate) fn print_exports(dir: &std::path::Path) {
+    for (flag, file) in [("CA", "ca"), ("CERT", "simulator"), ("KEY", "simulator-key")] {
+        println!("  export STOCKMESH_TLS_{flag}={}", dir.join(format!("certificates/{file}.pem")).display());
     }
-    let finance = principal(PrincipalKind::Finance, FINANCE);
-    issue(super::config::FINANCE_PROCESS, std::slice::from_ref(&finance))?;
-    issue(AUDITOR, &[finance])?;
-    issue(super::config::DESK_PROCESS, &[principal(PrincipalKind::Desk, DESK)])?;
-    issue(SIMULATOR, &[principal(PrincipalKind::System, "simulator"), principal(PrincipalKind::User, "simulator")])?;
-    Ok(DevCa::open(dir)?)
 }

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use stockmesh::folder::Folder;
+use stockmesh::launcher::security;
+use stockmesh::settings::ProcessSettings;
 use stockmesh_office_proto::v1::stock_level_service_client::StockLevelServiceClient;
 use stockmesh_proto::coordinator::v1 as coordinator;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
@@ -22,7 +25,8 @@ use stockmesh_types::Reason;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::config::Plan;
+use super::certificates::{AUDITOR, SIMULATOR};
+use super::config::hosted;
 use super::patient::{Patient, retry};
 use super::{NetworkError, ServiceKind};
 
@@ -112,23 +116,21 @@ typed!(
 );
 
 impl Clients {
-    /// Clients of a planned network.
-    ///
-    /// # Errors
-    /// [`NetworkError::Tls`], [`NetworkError::Dial`].
-    pub fn new(plan: &Plan) -> Result<Self, NetworkError> {
-        let dialer = Dialer::new(plan.security()?);
-        let replicas = plan.addresses(ServiceKind::Coordinator);
+    /// Clients of a folder's processes, with the simulator's certificates.
+    pub(crate) fn new(folder: &Folder, processes: &[ProcessSettings]) -> Result<Self, NetworkError> {
+        let dialer = Dialer::new(security(folder, SIMULATOR)?);
+        let addresses = |kind| -> Vec<String> {
+            processes.iter().filter(|process| process.kind == kind).map(|process| process.address.clone()).collect()
+        };
+        let replicas = addresses(ServiceKind::Coordinator);
         let mut nodes = BTreeMap::new();
-        for process in &plan.processes {
+        for process in processes {
             let cluster = Patient::new(dialer.clone(), vec![process.address.clone()], DEADLINE);
-            for hosted in &process.nodes {
-                nodes.insert(hosted.clone(), cluster.clone());
-            }
+            nodes.extend(hosted(process).into_iter().map(|node| (node, cluster.clone())));
         }
         let channels: Result<Vec<_>, NetworkError> =
             replicas.iter().map(|address| Ok((address.clone(), dialer.channel(address)?))).collect();
-        let auditor = Dialer::new(plan.auditor()?);
+        let auditor = Dialer::new(security(folder, AUDITOR)?);
         let auditors = replicas
             .iter()
             .map(|replica| Cluster::new(auditor.clone(), vec![replica.clone()], AUDIT_DEADLINE))
@@ -136,8 +138,8 @@ impl Clients {
         Ok(Self {
             coordinator: Patient::new(dialer.clone(), replicas.clone(), DEADLINE),
             nodes,
-            finance: Patient::new(dialer.clone(), plan.addresses(ServiceKind::Finance), DEADLINE),
-            desk: Patient::new(dialer.clone(), plan.addresses(ServiceKind::Desk), DEADLINE),
+            finance: Patient::new(dialer.clone(), addresses(ServiceKind::Finance), DEADLINE),
+            desk: Patient::new(dialer.clone(), addresses(ServiceKind::Desk), DEADLINE),
             dialer,
             replicas: channels?,
             auditors,

@@ -1,464 +1,184 @@
-//! The TOML files that the services start from, and the plan of processes behind them.
+//! The settings of a network's processes.
+//!
+//! A network is no business of the launcher: nodes share processes, links pass relays, and no restore log undoes a rollback.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use kit::keys::Keys;
+use stockmesh::certificates::principal;
+use stockmesh::folder::Folder;
+use stockmesh::process::ServiceKind;
+pub use stockmesh::settings::{
+    DESK as DESK_PROCESS, FINANCE as FINANCE_PROCESS, MAILS, node_process_name, replica_name,
+};
+use stockmesh::settings::{ProcessSettings, local};
+pub use stockmesh::small_shop::TAX_RATES;
+use stockmesh_types::PrincipalKind;
+use toml::{Value, toml};
 
-use serde::Serialize;
-use stockmesh::process::{ProcessSpec, ServiceKind};
-pub use stockmesh::settings::{DESK as DESK_PROCESS, FINANCE as FINANCE_PROCESS, node_process_name, replica_name};
-use stockmesh_service::certs::DevCa;
-use stockmesh_service::tls::{Security, TlsError, TlsFiles};
-
-use super::certificates::{AUDITOR, SIMULATOR};
-use super::floor::Floor;
-use super::layout::{Layout, NodeSpec};
+use super::layout::NodeSpec;
 use super::relay::{Link, PEERS, Relays};
-use super::{DESK, FINANCE, GROUP, NetworkError, REPLICAS};
+use super::{DESK, FINANCE, GROUP, NetworkOptions, REPLICAS, ports};
 
-/// Folder of the mails that customers get.
-pub const MAILS: &str = "mails";
-
-/// Marker file in a network's folder: its settings have daily refund limits, and refuse unknown gift cards. Settings are written anew at each
-/// start, and a shop that an earlier release began keeps running without these.
-pub const GUARDED: &str = "money-guarded";
-
-/// Marker file, like [`GUARDED`]: finance issues invoices.
-pub const INVOICING: &str = "invoicing";
-
-/// Marker file: where prices are governed, items and purchases are too.
-pub const GOVERNED_ITEMS: &str = "governed-items";
-
-/// File in a network's folder: if it exists, the replicas tax orders by it.
-pub const TAX_RATES: &str = "tax-rates.csv";
-
-/// A planned process.
-pub struct Planned {
-    /// Name of the process, and of its certificate, config, log and data.
-    pub name: String,
-    /// Service.
-    pub kind: ServiceKind,
-    /// Address that it listens on.
-    pub address: String,
-    /// Nodes that it hosts.
-    pub nodes: Vec<String>,
-    /// Its config file.
-    pub config: PathBuf,
-    text: Config,
+/// The processes of a network, with their ports and relays.
+pub(super) struct Plan<'a> {
+    folder: &'a Folder,
+    options: &'a NetworkOptions,
+    replicas: Vec<(String, u16)>,
+    finance: u16,
+    desk: u16,
+    pages: u16,
+    hosts: Vec<u16>,
+    pub relays: Relays,
 }
 
-impl Planned {
-    pub(super) fn spec(&self) -> ProcessSpec {
-        let Self { name, kind, address, nodes, config, .. } = self;
-        let (name, address) = (name.clone(), address.clone());
-        ProcessSpec { name, kind: *kind, address, nodes: nodes.clone(), config: config.clone() }
-    }
+/// Ids of the nodes that a process hosts.
+pub(super) fn hosted(process: &ProcessSettings) -> Vec<String> {
+    let nodes = process.table.get("nodes").and_then(Value::as_array).into_iter().flatten();
+    nodes.filter_map(|node| Some(node.get("id")?.as_str()?.to_owned())).collect()
 }
 
-/// Every process of a network.
-pub struct Plan {
-    /// Processes.
-    pub processes: Vec<Planned>,
-    /// Where the desk serves pages; `None`: there is no desk.
-    pub pages: Option<String>,
-    certificates: DevCa,
-}
-
-#[derive(Serialize)]
-#[serde(untagged)]
-enum Config {
-    Coordinator(CoordinatorConfig),
-    Node(NodeConfig),
-    Finance(FinanceConfig),
-    Desk(DeskConfig),
-}
-
-#[derive(Serialize)]
-struct Tls {
-    ca: PathBuf,
-    cert: PathBuf,
-    key: PathBuf,
-}
-
-#[derive(Serialize)]
-struct CoordinatorConfig {
-    group: u32,
-    replica_id: u64,
-    listen: String,
-    data_dir: PathBuf,
-    finance: Vec<String>,
-    // Earlier releases don't know it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    desk: Vec<String>,
-    replicas: Vec<ReplicaConfig>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    tick_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    election_ticks: Option<usize>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    daily_refund_limits: Vec<DailyLimit>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    taxes: Option<TaxesConfig>,
-    tls: Tls,
-}
-
-#[derive(Serialize)]
-struct TaxesConfig {
-    rates: PathBuf,
-}
-
-#[derive(Clone, Serialize)]
-struct ReplicaConfig {
-    id: u64,
-    address: String,
-}
-
-#[derive(Serialize)]
-struct NodeConfig {
-    listen: String,
-    data_dir: PathBuf,
-    group: u32,
-    coordinator: Vec<String>,
-    finance_id: String,
-    finance: Vec<String>,
-    // Earlier releases don't know it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    desk: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    floor: Option<Floor>,
-    nodes: Vec<HostedNode>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    daily_refund_limits: Vec<DailyLimit>,
-    tls: Tls,
-}
-
-#[derive(Serialize)]
-struct HostedNode {
-    id: String,
-    floor: i64,
-    walk_in_reserve: i64,
-    rules: HostedRules,
-}
-
-#[derive(Serialize)]
-struct HostedRules {
-    devices_ahead_seconds: u32,
-}
-
-#[derive(Serialize)]
-struct FinanceConfig {
-    id: String,
-    listen: String,
-    data_dir: PathBuf,
-    group: u32,
-    coordinator: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    desk: Vec<String>,
-    tls: Tls,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    accounting: Option<serde_json::Value>,
-}
-
-#[derive(Serialize)]
-struct DeskConfig {
-    id: String,
-    listen: String,
-    data_dir: PathBuf,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    database: Option<String>,
-    group: u32,
-    coordinator: Vec<String>,
-    finance: Vec<String>,
-    pages: PagesConfig,
-    webhooks: WebhooksConfig,
-    payments: PaymentsConfig,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    gift_cards: Option<GiftCardsConfig>,
-    mail: MailConfig,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    shipping: Option<ShippingConfig>,
-    tls: Tls,
-}
-
-#[derive(Serialize)]
-struct MailConfig {
-    from: &'static str,
-    folder: PathBuf,
-    url: String,
-    /// Names of the sites as customers see them.
-    sites: BTreeMap<&'static str, &'static str>,
-}
-
-#[derive(Serialize)]
-struct ShippingConfig {
-    carrier: &'static str,
-    gs1_prefix: &'static str,
-}
-
-#[derive(Serialize)]
-struct PaymentsConfig {
-    provider: &'static str,
-}
-
-#[derive(Serialize)]
-struct GiftCardsConfig {
-    refuse_unknown: bool,
-}
-
-#[derive(Clone, Copy, Serialize)]
-struct DailyLimit {
-    role: &'static str,
-    minor: i64,
-}
-
-/// Daily refund limits of a new business.
-const DAILY_LIMITS: [DailyLimit; 5] = [
-    DailyLimit { role: "associate", minor: 200_000 },
-    DailyLimit { role: "point-of-sale", minor: 500_000 },
-    DailyLimit { role: "store-manager", minor: 1_000_000 },
-    DailyLimit { role: "customer-service", minor: 2_000_000 },
-    DailyLimit { role: "order-router", minor: 2_000_000 },
-];
-
-#[derive(Serialize)]
-struct WebhooksConfig {
-    private_hosts: Vec<String>,
-}
-
-#[derive(Serialize)]
-struct PagesConfig {
-    listen: String,
-    time_zone: String,
-}
-
-fn tls(files: TlsFiles) -> Tls {
-    let TlsFiles { ca, cert, key } = files;
-    Tls { ca: ca.unwrap_or_default(), cert: cert.unwrap_or_default(), key: key.unwrap_or_default() }
-}
-
-impl Plan {
-    /// Saves the replicas three of four heartbeats. They then take twice as long to miss a leader.
-    pub(super) fn slow_down_ticks(&mut self) {
-        for planned in &mut self.processes {
-            if let Config::Coordinator(config) = &mut planned.text {
-                (config.tick_ms, config.election_ticks) = (Some(200), Some(4));
-            }
+impl<'a> Plan<'a> {
+    /// Chooses ports, and starts the relays if the options ask for them.
+    pub async fn new(folder: &'a Folder, options: &'a NetworkOptions) -> std::io::Result<Self> {
+        let replicas = (1..=REPLICAS).map(|id| Ok((replica_name(id), ports::free(1)?[0])));
+        let replicas = replicas.collect::<std::io::Result<_>>()?;
+        let (ports, hosts) = (ports::free(3)?, ports::free(options.layout.processes().len())?);
+        let (finance, desk, pages) = (ports[0], ports[1], ports[2]);
+        let mut plan = Self { folder, options, replicas, finance, desk, pages, hosts, relays: Relays::default() };
+        if options.relayed {
+            plan.relays = Relays::start(plan.links()).await?;
         }
+        Ok(plan)
     }
 
-    /// Plans the processes of a layout. `ports` has one port per process, and two more at the end if there is a desk. A process dials its relay to a
-    /// peer, if it has one.
-    #[must_use]
-    pub fn new(
-        dir: &Path,
-        layout: &Layout,
-        ports: &[u16],
-        certificates: DevCa,
-        relays: &Relays,
-        has_desk: bool,
-    ) -> Self {
-        let mut addresses = ports.iter().map(|port| format!("127.0.0.1:{port}"));
-        let mut address = || addresses.next().unwrap_or_default();
-        // It is the last but one.
-        let desk_port = ports.iter().rev().nth(1).filter(|_| has_desk);
-        let desk: Vec<String> = desk_port.map(|port| format!("127.0.0.1:{port}")).into_iter().collect();
-        let listen: Vec<(u64, String)> = (1..=REPLICAS).map(|id| (id, address())).collect();
-        let finance_address = address();
-        let dialled =
-            |from: &str, to: &str, direct: &str| relays.address(from, to).unwrap_or_else(|| direct.to_owned());
-        let coordinator = |from: &str| -> Vec<String> {
-            listen.iter().map(|(id, direct)| dialled(from, &replica_name(*id), direct)).collect()
-        };
-        let replicas: Vec<ReplicaConfig> =
-            (1..=REPLICAS).zip(coordinator(PEERS)).map(|(id, address)| ReplicaConfig { id, address }).collect();
-        let data_dir = |name: &str| dir.join("data").join(name);
-        let config = |name: &str| dir.join("config").join(format!("{name}.toml"));
-        let mut processes = Vec::new();
-        for (replica, (_, address)) in replicas.iter().zip(&listen) {
-            let name = replica_name(replica.id);
-            let text = Config::Coordinator(CoordinatorConfig {
-                group: GROUP,
-                replica_id: replica.id,
-                listen: address.clone(),
-                data_dir: data_dir(&name),
-                finance: vec![FINANCE.to_owned()],
-                desk: if has_desk { vec![DESK.to_owned()] } else { Vec::new() },
-                replicas: replicas.clone(),
-                tick_ms: None,
-                election_ticks: None,
-                daily_refund_limits: Vec::new(),
-                taxes: Some(dir.join(TAX_RATES)).filter(|rates| rates.exists()).map(|rates| TaxesConfig { rates }),
-                tls: tls(certificates.files_of(&name)),
-            });
-            let address = address.clone();
-            let config = config(&name);
-            processes.push(Planned { name, kind: ServiceKind::Coordinator, address, nodes: Vec::new(), config, text });
+    /// Every link, with its target: between replicas, from nodes and finance to each replica, and from nodes to finance.
+    fn links(&self) -> Vec<(Link, String)> {
+        let nodes: Vec<_> = self.options.layout.processes().iter().map(|(host, _)| node_process_name(host)).collect();
+        let link = |from: &str, to: &str, port| ((from.to_owned(), to.to_owned()), local(port));
+        let dialling = nodes.iter().map(String::as_str).chain([FINANCE_PROCESS, PEERS]);
+        let to_replicas = dialling.flat_map(|from| self.replicas.iter().map(move |(to, port)| link(from, to, *port)));
+        to_replicas.chain(nodes.iter().map(|from| link(from, FINANCE_PROCESS, self.finance))).collect()
+    }
+
+    /// Address of the desk's pages; `None`: there is no desk.
+    pub fn pages(&self) -> Option<String> {
+        self.options.desk.then(|| local(self.pages))
+    }
+
+    pub fn processes(&self) -> anyhow::Result<Vec<ProcessSettings>> {
+        let desk_key = self.options.governed.then(|| self.desk_key()).transpose()?;
+        let replicas = (1..).zip(&self.replicas);
+        let replicas = replicas.map(|(id, (name, port))| self.coordinator(id, name, *port, desk_key.as_deref()));
+        let hosts = self.options.layout.processes().into_iter().zip(&self.hosts);
+        let nodes = hosts.map(|((host, nodes), port)| self.node(&host, &nodes, *port));
+        Ok(replicas.chain(nodes).chain([self.finance()]).chain(self.options.desk.then(|| self.desk())).collect())
+    }
+
+    /// Creates the key that the desk will find in its folder, and returns the public part.
+    fn desk_key(&self) -> anyhow::Result<String> {
+        let data = self.folder.data(DESK_PROCESS);
+        std::fs::create_dir_all(&data)?;
+        Ok(stockmesh_desk::prices::public_key(&Keys::open(&data.join("customers.key"))?)?)
+    }
+
+    fn dialled(&self, from: &str, to: &str, port: u16) -> String {
+        self.relays.address(from, to).unwrap_or_else(|| local(port))
+    }
+
+    /// The replicas' addresses, as a process dials them.
+    fn group(&self, from: &str) -> Vec<String> {
+        self.replicas.iter().map(|(to, port)| self.dialled(from, to, *port)).collect()
+    }
+
+    fn coordinator(&self, id: u32, name: &str, port: u16, desk_key: Option<&str>) -> ProcessSettings {
+        let group = principal(PrincipalKind::Coordinator, &GROUP.to_string());
+        let mut process = ProcessSettings::new(self.folder, name, ServiceKind::Coordinator, port, group);
+        process.set("replica_id", id);
+        process.set("finance", vec![FINANCE]);
+        let replicas = (1_u32..).zip(self.group(PEERS)).map(|(id, address)| toml! { id = id address = address });
+        process.set("replicas", replicas.collect::<Vec<_>>());
+        if self.options.desk {
+            process.set("desk", vec![DESK]);
         }
-        for (host, nodes) in layout.processes() {
-            let (name, address) = (node_process_name(&host), address());
-            let text = Config::Node(NodeConfig {
-                listen: address.clone(),
-                data_dir: data_dir(&name),
-                group: GROUP,
-                coordinator: coordinator(&name),
-                finance_id: FINANCE.to_owned(),
-                finance: vec![dialled(&name, FINANCE_PROCESS, &finance_address)],
-                desk: desk.clone(),
-                floor: None,
-                nodes: nodes.iter().map(|node| hosted(node)).collect(),
-                daily_refund_limits: Vec::new(),
-                tls: tls(certificates.files_of(&name)),
-            });
-            let nodes = nodes.iter().map(|node| node.node.clone()).collect();
-            let config = config(&name);
-            processes.push(Planned { name, kind: ServiceKind::Node, address, nodes, config, text });
+        let rates = self.folder.root().join(TAX_RATES);
+        if rates.exists() {
+            process.set_path("taxes.rates", &rates);
         }
-        let name = FINANCE_PROCESS.to_owned();
-        let text = Config::Finance(FinanceConfig {
-            id: FINANCE.to_owned(),
-            listen: finance_address.clone(),
-            data_dir: data_dir(&name),
-            group: GROUP,
-            coordinator: coordinator(&name),
-            desk: desk.clone(),
-            tls: tls(certificates.files_of(&name)),
-            accounting: None,
+        if let Some(key) = desk_key {
+            process.set("prices", toml! { governed = true desk_keys = [key] });
+        }
+        process
+    }
+
+    /// A process that dials the coordinator and the desk.
+    fn client(&self, mut process: ProcessSettings) -> ProcessSettings {
+        process.set("coordinator", self.group(&process.name));
+        if self.options.desk && process.kind != ServiceKind::Desk {
+            process.set("desk", vec![local(self.desk)]);
+        }
+        process
+    }
+
+    fn node(&self, host: &str, nodes: &[&NodeSpec], port: u16) -> ProcessSettings {
+        let (name, holder) = (node_process_name(host), principal(PrincipalKind::Node, host));
+        let mut process = self.client(ProcessSettings::new(self.folder, &name, ServiceKind::Node, port, holder));
+        process.set("finance_id", FINANCE);
+        process.set("finance", vec![self.dialled(&name, FINANCE_PROCESS, self.finance)]);
+        let entries = nodes.iter().map(|node| {
+            let (id, floor, reserve) = (node.node.as_str(), node.floor, node.walk_in_reserve);
+            // All share this machine's clock: a node that lost its disk may open at once.
+            toml! { id = id floor = floor walk_in_reserve = reserve rules.devices_ahead_seconds = 1 }
         });
-        let config = config(&name);
-        let (kind, address_of_finance) = (ServiceKind::Finance, finance_address.clone());
-        processes.push(Planned { name, kind, address: address_of_finance, nodes: Vec::new(), config, text });
-        let pages = has_desk.then(|| {
-            let (name, listen, pages) = (DESK_PROCESS.to_owned(), address(), address());
-            let text = Config::Desk(DeskConfig {
-                id: DESK.to_owned(),
-                listen: listen.clone(),
-                data_dir: data_dir(&name),
-                database: kit::testing::migrated_database_of(&data_dir(&name), DESK, stockmesh_desk::CAPABILITIES),
-                group: GROUP,
-                coordinator: coordinator(&name),
-                finance: vec![finance_address],
-                pages: PagesConfig { listen: pages.clone(), time_zone: "Europe/London".to_owned() },
-                // Systems that try the network out are on this machine.
-                webhooks: WebhooksConfig { private_hosts: vec!["127.0.0.1".to_owned()] },
-                payments: PaymentsConfig { provider: "simulated" },
-                gift_cards: None,
-                mail: MailConfig {
-                    from: "Example Shop <orders@shop.example>",
-                    folder: dir.join(MAILS),
-                    url: format!("http://{pages}"),
-                    sites: BTreeMap::from([("store-1", "Example Shop, 2 Example Road, Leeds")]),
-                },
-                shipping: None,
-                tls: tls(certificates.files_of(&name)),
-            });
-            let (kind, config) = (ServiceKind::Desk, dir.join("config").join(format!("{name}.toml")));
-            processes.push(Planned { name, kind, address: listen, nodes: Vec::new(), config, text });
-            pages
-        });
-        Self { processes, pages, certificates }
-    }
-
-    /// Configures a node's process to serve pages for handhelds.
-    pub fn open_floor(&mut self, floor: &Floor) {
-        for planned in self.processes.iter_mut().filter(|planned| planned.nodes.contains(&floor.node)) {
-            if let Config::Node(config) = &mut planned.text {
-                config.floor = Some(floor.clone());
-            }
+        process.set("nodes", entries.collect::<Vec<_>>());
+        let has_first_store = self.options.layout.stores().first().is_some_and(|store| store.host == host);
+        if let Some(listen) = self.options.floor.as_deref().filter(|_| has_first_store) {
+            // Nobody prints.
+            let floor = toml! {
+                listen = listen
+                label_printer = "127.0.0.1:1"
+                office_printer = "ipp://127.0.0.1:1/ipp/print"
+                counter = { currency = "GBP", tax_jurisdiction = "GB", card_terminal = "simulated" }
+            };
+            process.set("floor", floor);
         }
+        process
     }
 
-    /// Configures the desk to get labels from a simulated carrier.
-    pub fn simulate_carrier(&mut self) {
-        for planned in &mut self.processes {
-            if let Config::Desk(config) = &mut planned.text {
-                // The prefix of GS1's own examples.
-                config.shipping = Some(ShippingConfig { carrier: "simulated", gs1_prefix: "0614141" });
-            }
+    fn finance(&self) -> ProcessSettings {
+        let (kind, holder) = (ServiceKind::Finance, principal(PrincipalKind::Finance, FINANCE));
+        let mut process = self.client(ProcessSettings::new(self.folder, FINANCE_PROCESS, kind, self.finance, holder));
+        process.set("id", FINANCE);
+        process
+    }
+
+    fn desk(&self) -> ProcessSettings {
+        let (kind, holder) = (ServiceKind::Desk, principal(PrincipalKind::Desk, DESK));
+        let mut process = self.client(ProcessSettings::new(self.folder, DESK_PROCESS, kind, self.desk, holder));
+        process.set("id", DESK);
+        process.set("finance", vec![local(self.finance)]);
+        if let Some(url) = test_database(self.folder) {
+            process.set("database", url);
         }
-    }
-
-    /// Sets daily refund limits, and has the desk refuse unknown gift cards.
-    pub fn guard_money(&mut self) {
-        for planned in &mut self.processes {
-            match &mut planned.text {
-                Config::Coordinator(config) => config.daily_refund_limits = DAILY_LIMITS.into(),
-                Config::Node(config) => config.daily_refund_limits = DAILY_LIMITS.into(),
-                Config::Desk(config) => config.gift_cards = Some(GiftCardsConfig { refuse_unknown: true }),
-                Config::Finance(_) => {}
-            }
+        process.set("pages.listen", local(self.pages));
+        process.set("pages.time_zone", "Europe/London");
+        // Systems that try the network out are on this machine.
+        process.set("webhooks.private_hosts", vec!["127.0.0.1"]);
+        process.set("payments.provider", "simulated");
+        process.set("mail.from", "Example Shop <orders@shop.example>");
+        process.set_path("mail.folder", &self.folder.root().join(MAILS));
+        process.set("mail.url", format!("http://{}", local(self.pages)));
+        process.set("mail.sites.store-1", "Example Shop, 2 Example Road, Leeds");
+        if self.options.carrier {
+            // The prefix of GS1's own examples.
+            process.set("shipping", toml! { carrier = "simulated" gs1_prefix = "0614141" });
         }
-    }
-
-    /// Has finance issue invoices for a legal entity, as a fictitious seller.
-    pub fn issue_invoices(&mut self, entity: &str) {
-        let party = serde_json::json!({
-            "name": "Example Retail Ltd", "street": "12 Sample Arcade", "city": "Leeds", "postal_code": "LS1 0ZZ",
-            "country_code": "GB", "vat_id": "GB123456789",
-        });
-        let issuer = serde_json::json!({ "prefix": "INV-", "iban": "GB33BUKB20201555555555", "party": party });
-        for planned in &mut self.processes {
-            if let Config::Finance(config) = &mut planned.text {
-                config.accounting = Some(serde_json::json!({ "invoicing": { entity: issuer } }));
-            }
+        if self.options.governed {
+            process.set("prices.governed", true);
         }
-    }
-
-    /// Writes the config files.
-    ///
-    /// # Errors
-    /// [`NetworkError::Io`], [`NetworkError::Config`].
-    pub fn write(&self) -> Result<(), NetworkError> {
-        for planned in &self.processes {
-            let text = toml::to_string(&planned.text)?;
-            let folder = planned.config.parent().unwrap_or(Path::new("."));
-            std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&planned.config, text)).map_err(|source| {
-                NetworkError::Io { what: format!("{} can't be written", planned.config.display()), source }
-            })?;
-        }
-        Ok(())
-    }
-
-    /// The simulator's own identity.
-    ///
-    /// # Errors
-    /// [`TlsError`].
-    pub fn security(&self) -> Result<Security, TlsError> {
-        Security::load(&self.certificates.files_of(SIMULATOR), false)
-    }
-
-    /// The identity with which heads of feeds to finance are read.
-    ///
-    /// # Errors
-    /// [`TlsError`].
-    pub fn auditor(&self) -> Result<Security, TlsError> {
-        Security::load(&self.certificates.files_of(AUDITOR), false)
-    }
-
-    /// Addresses of the processes of a kind.
-    #[must_use]
-    pub fn addresses(&self, kind: ServiceKind) -> Vec<String> {
-        self.processes.iter().filter(|planned| planned.kind == kind).map(|planned| planned.address.clone()).collect()
+        process
     }
 }
 
-/// Every link of a network, with the dialled address: between replicas, from nodes and finance to each replica, and from nodes to finance. `ports` is
-/// as for [`Plan::new`].
-#[must_use]
-pub fn links(layout: &Layout, ports: &[u16]) -> Vec<(Link, String)> {
-    let address = |at: usize| format!("127.0.0.1:{}", ports.get(at).copied().unwrap_or_default());
-    let replicas: Vec<(String, String)> =
-        (0..).zip(1..=REPLICAS).map(|(at, id)| (replica_name(id), address(at))).collect();
-    let finance = (FINANCE_PROCESS.to_owned(), address(replicas.len()));
-    let nodes: Vec<String> = layout.processes().into_iter().map(|(host, _)| node_process_name(&host)).collect();
-    let dialling = nodes.iter().cloned().chain([finance.0.clone(), PEERS.to_owned()]);
-    let to_replicas = dialling.flat_map(|from| {
-        replicas.iter().map(move |(to, address)| ((from.clone(), to.clone()), address.clone())).collect::<Vec<_>>()
-    });
-    let to_finance = nodes.iter().map(|from| ((from.clone(), finance.0.clone()), finance.1.clone()));
-    to_replicas.chain(to_finance).collect()
-}
-
-fn hosted(node: &NodeSpec) -> HostedNode {
-    // All share this machine's clock: a node that lost its disk may open at once.
-    let rules = HostedRules { devices_ahead_seconds: 1 };
-    HostedNode { id: node.node.clone(), floor: node.floor, walk_in_reserve: node.walk_in_reserve, rules }
+/// URL of the desk's database on the server in `STOCKMESH_TEST_DATABASE`; `None`: the desk has a file.
+pub(crate) fn test_database(folder: &Folder) -> Option<String> {
+    kit::testing::migrated_database_of(&folder.data(DESK_PROCESS), DESK, stockmesh_desk::CAPABILITIES)
 }

@@ -14,8 +14,6 @@ pub mod calls;
 pub mod certificates;
 pub mod clients;
 pub mod config;
-pub mod floor;
-mod governed;
 pub mod layout;
 mod patient;
 pub mod relay;
@@ -26,6 +24,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use stockmesh::folder::{self, Folder};
+use stockmesh::launcher::security;
+use stockmesh::settings::ProcessSettings;
 use tempfile::TempDir;
 
 pub use clients::{Clients, patiently};
@@ -49,12 +50,9 @@ pub enum NetworkError {
     /// A process.
     #[error(transparent)]
     Process(#[from] ProcessError),
-    /// Certificates.
-    #[error("certificates can't be made: {0:#}")]
-    Certificates(anyhow::Error),
-    /// TLS files.
-    #[error("certificates can't be used: {0}")]
-    Tls(#[from] stockmesh_service::tls::TlsError),
+    /// Certificates, keys or settings files.
+    #[error("the network can't be prepared: {0:#}")]
+    Prepare(#[from] anyhow::Error),
     /// An address.
     #[error(transparent)]
     Dial(#[from] stockmesh_service::client::DialError),
@@ -66,12 +64,6 @@ pub enum NetworkError {
         /// Error of the system.
         source: std::io::Error,
     },
-    /// A config can't be written as TOML.
-    #[error("a config can't be written: {0}")]
-    Config(#[from] toml::ser::Error),
-    /// The desk's key.
-    #[error("the desk's key can't be made: {0}")]
-    Key(#[from] kit::keys::KeyError),
     /// No process of this name.
     #[error("no process is called {0:?}")]
     UnknownProcess(String),
@@ -97,10 +89,10 @@ pub struct NetworkOptions {
     pub relayed: bool,
     /// With a desk.
     pub desk: bool,
-    /// The folder is reused across runs, so its ports and certificates are kept.
-    pub kept: bool,
-    /// Pages for handhelds at one node; `None`: there are none.
-    pub floor: Option<floor::Floor>,
+    /// Address of the first store's floor pages; `None`: there are none.
+    pub floor: Option<String>,
+    /// The desk's price list is enforced: counters need a reason for a different price, and orders with different prices wait.
+    pub governed: bool,
     /// The desk gets labels from a simulated carrier; otherwise nodes print labels of their own.
     pub carrier: bool,
 }
@@ -121,8 +113,8 @@ impl NetworkOptions {
             ready_within: Duration::from_secs(30),
             relayed: false,
             desk: true,
-            kept: false,
             floor: None,
+            governed: false,
             carrier: false,
         })
     }
@@ -149,10 +141,8 @@ impl Network {
     /// # Errors
     /// [`NetworkError`]; a process that does not come up is named, with the end of its log.
     pub async fn start(options: NetworkOptions) -> Result<Self, NetworkError> {
-        let NetworkOptions { layout, dir, program, log_filter, ready_within, relayed, desk, kept, floor, carrier } =
-            options;
         let io = |what: &str, source| NetworkError::Io { what: what.to_owned(), source };
-        let (dir, temporary) = match dir {
+        let (dir, temporary) = match options.dir.clone() {
             Some(dir) => {
                 std::fs::create_dir_all(&dir).map_err(|e| io("the data folder can't be made", e))?;
                 (dir, None)
@@ -163,41 +153,21 @@ impl Network {
                 (temporary.path().to_owned(), Some(temporary))
             }
         };
-        let node_processes = layout.processes();
-        let count = usize::try_from(REPLICAS).unwrap_or(3) + node_processes.len() + 1 + if desk { 2 } else { 0 };
-        let ports = if kept { kept_ports(&dir.join("ports"), count) } else { ports::free(count) };
-        let ports = ports.map_err(|e| io("no free ports on 127.0.0.1", e))?;
-        let certificates =
-            certificates::issue(&dir.join("certificates"), &layout).map_err(NetworkError::Certificates)?;
-        let links = if relayed { config::links(&layout, &ports) } else { Vec::new() };
-        let relays = Relays::start(links).await.map_err(|e| io("no free ports on 127.0.0.1", e))?;
-        let mut plan = config::Plan::new(&dir, &layout, &ports, certificates, &relays, desk);
-        floor.iter().for_each(|floor| plan.open_floor(floor));
-        // A kept network is a shop that stands idle most of the time.
-        if kept {
-            plan.slow_down_ticks();
-        }
-        if carrier {
-            plan.simulate_carrier();
-        }
-        if dir.join(config::GUARDED).exists() {
-            plan.guard_money();
-        }
-        if dir.join(config::INVOICING).exists() {
-            plan.issue_invoices(&layout.legal_entity);
-        }
-        plan.write()?;
+        let folder = Folder::new(&dir)?;
+        let plan = config::Plan::new(&folder, &options).await.map_err(|e| io("no free ports on 127.0.0.1", e))?;
+        let (settings, pages, relays) = (plan.processes()?, plan.pages(), plan.relays);
+        let NetworkOptions { layout, program, log_filter, ready_within, .. } = options;
+        certificates::issue(&folder, &settings)?;
         let mut processes = BTreeMap::new();
-        if floor.as_ref().is_some_and(|floor| floor.governed) {
-            governed::govern(&dir, &plan.processes)?;
+        for process in &settings {
+            let ProcessSettings { name, kind, address, table, .. } = process;
+            let (config, nodes) = (folder.config(name), config::hosted(process));
+            folder::write(&config, &table.to_string())?;
+            let spec = ProcessSpec { name: name.clone(), kind: *kind, address: address.clone(), nodes, config };
+            let identity = security(&folder, certificates::SIMULATOR)?;
+            processes.insert(name.clone(), ServiceProcess::new(spec, &program, &dir, &log_filter, identity)?);
         }
-        for planned in &plan.processes {
-            let process = ServiceProcess::new(planned.spec(), &program, &dir, &log_filter, plan.security()?)?;
-            processes.insert(planned.name.clone(), process);
-        }
-        let clients = Clients::new(&plan)?;
-        let small_disks = BTreeMap::new();
-        let pages = plan.pages;
+        let (clients, small_disks) = (Clients::new(&folder, &settings)?, BTreeMap::new());
         let mut network = Self { dir, layout, processes, clients, ready_within, relays, pages, small_disks, temporary };
         for process in network.processes.values_mut() {
             process.spawn()?;
@@ -335,23 +305,4 @@ impl Network {
             })
             .collect()
     }
-}
-
-/// Reads ports from a file, or picks fresh ports and records them there. Members of a group find each other by these ports.
-///
-/// # Errors
-/// As [`ports::free`]; a file that can't be read or written, or belongs to another network.
-pub(crate) fn kept_ports(file: &Path, count: usize) -> std::io::Result<Vec<u16>> {
-    if !file.exists() {
-        let ports = ports::free(count)?;
-        let lines: Vec<_> = ports.iter().map(ToString::to_string).collect();
-        std::fs::write(file, lines.join("\n"))?;
-        return Ok(ports);
-    }
-    let ports: Vec<u16> = std::fs::read_to_string(file)?.lines().filter_map(|line| line.parse().ok()).collect();
-    if ports.len() == count {
-        return Ok(ports);
-    }
-    let message = format!("{} is of a network with other processes", file.display());
-    Err(std::io::Error::new(std::io::ErrorKind::InvalidData, message))
 }

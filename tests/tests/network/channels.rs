@@ -4,7 +4,6 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use stockmesh_service::request::new_request_id;
-use stockmesh_sim::network::floor::{Counter, Floor};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -61,19 +60,8 @@ pub async fn shows<F: Future<Output = String>>(what: &str, parts: &[&str], page:
 /// A network with a desk, and the address of the floor of `store-1`.
 pub async fn start_with_floor() -> (World, String) {
     let floor = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let world = World::start_as(STORE_RESERVE, |options| {
-        options.desk = true;
-        options.floor = Some(Floor {
-            node: "store-1".to_owned(),
-            governed: false,
-            listen: floor.clone(),
-            // Nobody prints.
-            label_printer: "127.0.0.1:1".to_owned(),
-            office_printer: "ipp://127.0.0.1:1/ipp/print".to_owned(),
-            counter: Counter { currency: "GBP", tax_jurisdiction: "GB", card_terminal: "simulated", seller: &[] },
-        });
-    })
-    .await;
+    let world =
+        World::start_as(STORE_RESERVE, |options| (options.desk, options.floor) = (true, Some(floor.clone()))).await;
     (world, floor)
 }
 

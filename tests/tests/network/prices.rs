@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::PlaceOrderRequest;
 use stockmesh_sim::network::config::DESK_PROCESS;
-use stockmesh_sim::network::floor::{Counter, Floor};
 use stockmesh_sim::network::{Layout, Network, NetworkOptions};
 use stockmesh_types::PrincipalKind;
 
@@ -21,19 +20,10 @@ pub async fn governed() -> World {
     for node in &mut layout.nodes {
         node.walk_in_reserve = if node.node == "store-1" { STORE_RESERVE } else { 0 };
     }
-    let counter = Counter { currency: "GBP", tax_jurisdiction: "GB", card_terminal: "simulated", seller: &[] };
-    let floor = Floor {
-        node: "store-1".to_owned(),
-        governed: true,
-        listen: "127.0.0.1:0".to_owned(),
-        // Nobody prints.
-        label_printer: "127.0.0.1:1".to_owned(),
-        office_printer: "ipp://127.0.0.1:1/ipp/print".to_owned(),
-        counter,
-    };
     let options = NetworkOptions {
         program: env!("CARGO_BIN_EXE_stockmesh-services").into(),
-        floor: Some(floor),
+        floor: Some("127.0.0.1:0".to_owned()),
+        governed: true,
         ..NetworkOptions::of_this_program(layout).expect("the test has a file")
     };
     let network = Network::start(options).await.unwrap_or_else(|error| panic!("the network does not start: {error}"));

@@ -81,8 +81,8 @@ impl World {
             ready_within: PATIENCE,
             relayed: false,
             desk: false,
-            kept: false,
             floor: None,
+            governed: false,
             carrier: false,
         };
         change(&mut options);

@@ -1,46 +1,13 @@
-//! The floor of a store: pages for handhelds, a counter, and printers that write to files.
+//! Printers that write to files.
 
+use std::net::SocketAddr;
 use std::path::Path;
 
-use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Settings of the pages, as the node's config has them.
-#[derive(Clone, Debug, Serialize)]
-pub struct Floor {
-    /// Node that serves them.
-    #[serde(skip)]
-    pub node: String,
-    /// The desk's price list is enforced: counters need a reason for a different price, and orders with different prices wait.
-    #[serde(skip)]
-    pub governed: bool,
-    /// Address of the pages.
-    pub listen: String,
-    /// Address of the label printer.
-    pub label_printer: String,
-    /// Address of the printer for receipts.
-    pub office_printer: String,
-    /// Sales.
-    pub counter: Counter,
-}
-
-/// Settings of the counter.
-#[derive(Clone, Debug, Serialize)]
-pub struct Counter {
-    /// Currency.
-    pub currency: &'static str,
-    /// Authority that taxes sales.
-    pub tax_jurisdiction: &'static str,
-    /// Card terminal.
-    pub card_terminal: &'static str,
-    /// Head of receipts.
-    pub seller: &'static [&'static str],
-}
-
-/// Kinds of printers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Printer {
+#[derive(Clone, Copy)]
+pub(super) enum Printer {
     /// Takes ZPL on a socket.
     Labels,
     /// Takes PDF by the Internet Printing Protocol (RFC 8011).
@@ -87,13 +54,11 @@ async fn job(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     Ok(read.split_off(begin))
 }
 
-/// Writes each received document to its own file in `folder`, until the process ends.
-///
-/// # Errors
-/// A port that is taken, a folder that can't be made.
-pub async fn print_to_files(printer: Printer, address: &str, folder: &Path) -> std::io::Result<()> {
+/// Writes each received document to its own file in `folder`, until the process ends. Returns the printer's address.
+pub(super) async fn print_to_files(printer: Printer, folder: &Path) -> std::io::Result<SocketAddr> {
     std::fs::create_dir_all(folder)?;
-    let (listener, folder) = (TcpListener::bind(address).await?, folder.to_owned());
+    let (listener, folder) = (TcpListener::bind("127.0.0.1:0").await?, folder.to_owned());
+    let address = listener.local_addr()?;
     let mut printed = std::fs::read_dir(&folder)?.count();
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
@@ -106,5 +71,5 @@ pub async fn print_to_files(printer: Printer, address: &str, folder: &Path) -> s
             }
         }
     });
-    Ok(())
+    Ok(address)
 }
