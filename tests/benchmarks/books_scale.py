@@ -27,7 +27,8 @@ from pathlib import Path
 from tests.benchmarks.books_rows import ENTITY, STORES, fill
 from tests.benchmarks.office_scale import INCOMPLETE, MIN_SAMPLES, SAMPLES, p95
 from tests.support.checks import expect
-from tests.support.sample_business import Office, Shop, sample
+from tests.support.launcher import Shop
+from tests.support.sample_business import Office, sample
 
 AIM_MS = 500
 # Time after which an address gets no further samples.
@@ -107,7 +108,7 @@ def main() -> int:
     if not (filled := folder.with_name("filled")).exists():
         prepare(program, folder, arguments.sales)
         filled.touch()
-    shop, started, faults = Shop.of_sample(program, folder), time.monotonic(), 0
+    shop, started, faults = Shop(program, folder), time.monotonic(), 0
     with shop.up():
         wait_for_finance(shop)
         print(f"The start took {time.monotonic() - started:.0f} s.\n\n| address | p50, ms | p95, ms | samples | |\n|---|--:|--:|--:|---|")

@@ -23,7 +23,7 @@ import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 from tests.support.office_staff import OWNER, Session, Stuck
 
 VARIANTS = [(colour, size) for colour in ("Navy", "Grey") for size in ("XS", "S", "M", "L", "XL")]
@@ -53,8 +53,8 @@ def second_file(items: int) -> str:
 
 
 def sign_in(shop: Shop) -> Session:
-    session = Session(shop.door["address"].rstrip("/"))
-    session.submit("/sign-in", {"name": OWNER, "password": shop.door["password"]})
+    session = Session(shop.address.rstrip("/"))
+    session.submit("/sign-in", {"name": OWNER, "password": shop.password})
     return session
 
 
@@ -126,13 +126,13 @@ class Orders(threading.Thread):
 
 def peak_mb(shop: Shop, kind: str) -> int:
     """That of the largest process of a kind."""
-    statuses = [Path(f"/proc/{process}/status").read_text() for process in shop.services(kind)]
+    statuses = [Path(f"/proc/{process}/status").read_text() for process in shop.pids(kind)]
     return max(int(kb) for status in statuses for kb in re.findall(r"VmHWM:\s+(\d+)", status)) // 1024
 
 
 def desk_cpu_seconds(shop: Shop) -> float:
     """Since its start. Unlike the clock, it hardly depends on the machine's other work."""
-    fields = Path(f"/proc/{shop.services('desk')[0]}/stat").read_text().rpartition(")")[2].split()
+    fields = Path(f"/proc/{shop.pids('desk')[0]}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
@@ -184,14 +184,14 @@ def main() -> int:
     if not 10 <= arguments.items <= 100_000:
         parser.error("--items must be 10 to 100000")
     with tempfile.TemporaryDirectory(prefix="item-scale-") as temporary:
-        shop = Shop(str(Path(arguments.program).resolve()), Path(temporary, "shop"))
+        shop = Shop.started(arguments.program, Path(temporary, "shop"))
         try:
             measure(shop, arguments.items)
         except Stuck as error:
             print(f"FAILED: {error}")
             return 1
         finally:
-            shop.end()
+            shop.stop()
     print("The coordinator has every item as the second file says, and no order was refused.")
     return 0
 

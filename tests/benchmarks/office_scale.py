@@ -35,8 +35,7 @@ import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -44,7 +43,7 @@ from urllib.parse import urlencode, urlsplit
 from zoneinfo import ZoneInfo
 
 from tests.benchmarks.office_rows import REGULAR, SITES, Business, fill, order_id, row_counts, sku
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 
 OWNER, PASSWORD = "olga", "one of the long passwords"
 # The sample shop's time zone.
@@ -123,7 +122,7 @@ class Visitor:
     """The owner, signed in on one connection."""
 
     def __init__(self, shop: Shop) -> None:
-        self.connection = http.client.HTTPConnection(urlsplit(shop.door["address"]).netloc, timeout=60)
+        self.connection = http.client.HTTPConnection(urlsplit(shop.address).netloc, timeout=60)
         form = urlencode({"name": OWNER, "password": PASSWORD})
         self.connection.request("POST", "/sign-in", form, {"Content-Type": "application/x-www-form-urlencoded"})
         answer = self.connection.getresponse()
@@ -171,22 +170,13 @@ class Visitor:
         return times
 
 
-@contextmanager
-def running(program: str, folder: Path) -> Iterator[Shop]:
-    shop = Shop(program, folder)
-    try:
-        yield shop
-    finally:
-        shop.end()
-
-
 def set_up(shop: Shop, database: Path) -> list[str]:
     """Enters all that the desk would undo or can't read if it came by SQL. Returns the customers' references."""
-    shop.run("desk", "account", "add", OWNER, "--role", "owner", typed=PASSWORD)
+    shop.service("desk", "account", "add", OWNER, "--role", "owner", typed=PASSWORD)
     owner = Visitor(shop)
     for site in SITES[2:]:
         kind = "store" if site.startswith("store") else "distribution-center"
-        shop.run("coordinator", "node", "register", site, "--kind", kind, "--entity", "retail")
+        shop.service("coordinator", "node", "register", site, "--kind", kind, "--entity", "retail")
     due = str(datetime.now(ZONE).date() + timedelta(14))
     lines = [{"line": at + 1, "stock_key": {"item": item, "grade": 1}, "quantity": 10} for at, item in enumerate(SAMPLE_ITEMS)]
     for n in range(50):
@@ -220,7 +210,7 @@ def measure(program: str, folder: Path, database: Path, business: Business, only
     before = row_counts(database)
     print(f"{sum(before.values()):,} rows, {database.stat().st_size / 1e9:.1f} GB", file=sys.stderr)
     results: list[list[float] | PageError] = []
-    with running(program, folder) as shop:
+    with (shop := Shop(Path(program), folder)).up():
         owner = Visitor(shop)
         for page in pages(business):
             if page.address.startswith(only):
@@ -249,7 +239,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="office-scale-") as temporary:
         folder, sample = Path(temporary, "shop"), Path(temporary, "sample")
         database = folder / "data" / "desk" / "desk.sqlite"
-        with running(program, folder) as shop:
+        with (shop := Shop(Path(program), folder)).up():
             models = set_up(shop, database)
         shutil.copytree(folder, sample)
         now = datetime.now(ZONE)

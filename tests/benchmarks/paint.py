@@ -16,7 +16,8 @@ import time
 from pathlib import Path
 
 from tests.support.checks import until
-from tests.support.handheld import ENTER, Hand, Shop
+from tests.support.handheld import ENTER, Hand
+from tests.support.launcher import Shop
 
 TIMES = 5
 PAINT = """
@@ -51,13 +52,13 @@ def measure(hand: Hand, orders: str, order: str) -> bool:
 
 def place(shop: Shop, orders: int) -> None:
     """Orders for one item, one after the other."""
-    shop.run("node", "receive", "--line", f"TEA-500={orders}@{orders}", "--currency", "GBP", "--reference", "many")
+    shop.service("node", "receive", "--line", f"TEA-500={orders}@{orders}", "--currency", "GBP", "--reference", "many")
     lines = [{"item": "TEA-500", "quantity": 1, "sales_minor": 500, "taxes": [{"jurisdiction": "GB", "regime": "vat", "rate_ppm": 200_000}]}]
     one = {"currency_code": "GBP", "ship_to": {"country_code": "GB", "postal_code": "LS1"}, "lines": lines}
     file = shop.folder / "many.jsonl"
     file.write_text("\n".join(json.dumps({"order_id": f"MANY-{n}"} | one) for n in range(orders)))
-    shop.run("coordinator", "order", "place-many", str(file), seconds=600)
-    there = lambda: shop.run("node", "tasks", "--open", "--limit", str(2 * orders), "--output", "json").count("MANY-") >= orders
+    shop.service("coordinator", "order", "place-many", str(file))
+    there = lambda: shop.service("node", "tasks", "--open", "--limit", str(2 * orders), "--output", "json").count("MANY-") >= orders
     if not until(there, 300):
         sys.exit("the store does not hear of its orders")
 
@@ -69,7 +70,7 @@ def main() -> int:
     parser.add_argument("--slower", type=float, default=6)
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-paint-", ignore_cleanup_errors=True) as folder:
-        shop = Shop(arguments.program, Path(folder) / "shop")
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
         try:
             place(shop, 5)
             hand = Hand(f"{folder}/profile", "http://{}:{}".format(*shop.floor))
@@ -87,7 +88,7 @@ def main() -> int:
             right &= measure(hand, f"{arguments.orders} orders", "MANY-1")
             hand.end()
         finally:
-            shop.end()
+            shop.stop()
     print("within the goals: 1 s, 0.5 s again, 150 kB" if right else "beyond the goals: 1 s, 0.5 s again, 150 kB")
     return 0 if right else 1
 

@@ -26,8 +26,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from tests.benchmarks.office_rows import FIRST_ITEM, SITES, UNKNOWN, insert, iso, numbers, sku
-from tests.benchmarks.office_scale import p95, running
-from tests.support.handheld import Shop
+from tests.benchmarks.office_scale import p95
+from tests.support.launcher import Shop
 from tests.support.planning_shop import DC, Person, sale_line, until
 
 ITEMS_PER_SUPPLIER = 200
@@ -38,7 +38,7 @@ BEST_SELLER = sku(0)
 def set_up(shop: Shop, items: int) -> Person:
     owner, controller = Person(shop, "olga", "owner"), Person(shop, "cora", "controller")
     for site in SITES[2:]:
-        shop.run("coordinator", "node", "register", site, "--kind", "store" if "store" in site else "distribution-center", "--entity", "retail")
+        shop.service("coordinator", "node", "register", site, "--kind", "store" if "store" in site else "distribution-center", "--entity", "retail")
     owner.call("PlanningService/SetPlanSettings", settings={"sites": [{"node": site, "warehouse": SITES[at // 5 * 5]} for at, site in enumerate(SITES)]})
     for first in range(0, items, ITEMS_PER_SUPPLIER):
         costs = {sku(n): 250 + n % 97 * 25 for n in range(first, first + ITEMS_PER_SUPPLIER)}
@@ -47,7 +47,7 @@ def set_up(shop: Shop, items: int) -> Person:
         owner.call("PlanningService/GetItemPlan", item=max(costs))
         owner.add_supplier(controller, f"supplier-{first}", 5 + first % 7, 6, costs)
     owner.call("NetworkService/RangeItems", node=DC, items=[BEST_SELLER])
-    shop.run("node", "receive", "--line", "TOWEL=10000@3.00/each", "--currency", "GBP", node=DC)
+    shop.service(f"node-{DC}", "receive", "--line", "TOWEL=10000@3.00/each", "--currency", "GBP")
     owner.wait_for_plan(600)
     return owner
 
@@ -121,7 +121,7 @@ def measure(shop: Shop, owner: Person) -> None:
     def proposed() -> object:
         return owner.call("PlanningService/ListProposals", item=BEST_SELLER, node=DC)["proposals"]
 
-    desk = Path(f"/proc/{shop.services('desk')[0]}")
+    desk = Path(f"/proc/{shop.pids('desk')[0]}")
     with traffic(owner), measured("full plan", desk):
         owner.wait_for_plan(3600, pause=1)
     groups = owner.call("PlanningService/ListProposalGroups")["groups"]
@@ -129,7 +129,7 @@ def measure(shop: Shop, owner: Person) -> None:
     if not proposed():
         sys.exit("the best seller is sold out everywhere, and not proposed")
     with traffic(owner), measured("one receipt, until its proposal is gone", desk):
-        shop.run("node", "receive", "--line", f"{BEST_SELLER}=5000@2.50/each", "--currency", "GBP", node=DC)
+        shop.service(f"node-{DC}", "receive", "--line", f"{BEST_SELLER}=5000@2.50/each", "--currency", "GBP")
         until("the proposal is gone", lambda: not proposed())
     with traffic(owner), measured("no plan", desk):
         time.sleep(20)
@@ -151,11 +151,11 @@ def main() -> None:
     program = str(Path(arguments.program).resolve())
     with tempfile.TemporaryDirectory(prefix="planning-scale-") as temporary:
         folder = Path(temporary, "shop")
-        with running(program, folder) as shop:
+        with (shop := Shop(Path(program), folder)).up():
             owner = set_up(shop, arguments.items)
         sales = fill(folder / "data" / "desk" / "desk.sqlite", arguments.items, arguments.days)
         print(f"{arguments.items:,} items at {len(SITES)} sites, {arguments.days} days of history, {sales:,} daily sales", flush=True)
-        with running(program, folder) as shop:
+        with (shop := Shop(Path(program), folder)).up():
             measure(shop, owner)
 
 

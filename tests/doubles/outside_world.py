@@ -14,8 +14,9 @@ from pathlib import Path
 
 from tests.doubles.desk_doubles import HOST, Listener, Provider, fetch
 from tests.scenarios.business.first_day import MailHandler
+from tests.support.launcher import run
 from tests.support.ports import reserved_port
-from tests.support.sample_business import eventually, expect, run
+from tests.support.sample_business import eventually, expect
 
 ACCESS_KEY, SECRET_KEY = "backup-key", "the-secret-of-the-key"
 

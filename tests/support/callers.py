@@ -11,8 +11,8 @@ from typing import Any
 from urllib.parse import urlencode
 
 from tests.support.checks import eventually, expect
+from tests.support.launcher import Shop
 from tests.support.office_staff import PASSWORD, Session
-from tests.support.sample_business import Shop
 
 Json = dict[str, Any]
 
@@ -99,8 +99,7 @@ class Certified:
         folder = shop.folder / "certificates"
         flags = [word for role in roles for word in ("--role", role)]
         shop.verb("node", "certs", "issue", "--dir", str(folder), "--name", f"user-{name}", "--user", name, *flags)
-        files = {"CA": "ca", "CERT": f"user-{name}", "KEY": f"user-{name}-key"}
-        self.shop = replace(shop, identity={f"STOCKMESH_TLS_{key}": str(folder / f"{file}.pem") for key, file in files.items()})
+        self.shop = replace(shop, identity=shop.certificate(f"user-{name}"))
 
     def call(self, process: str, method: str, request: Json) -> Any:
         return json.loads(self.shop.service(process, "call", method, "--json", json.dumps(request), "--output", "json"))

@@ -9,6 +9,10 @@ WRONG: list[str] = []
 T = TypeVar("T")
 
 
+class CheckError(RuntimeError):
+    """A command failed, or a check did not hold."""
+
+
 def check(right: object, what: str) -> None:
     """Prints a finding. The scenario goes on, and `verdict` fails it."""
     # One write, so that the lines of threads don't mix.

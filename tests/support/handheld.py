@@ -1,16 +1,12 @@
-"""A store's handheld, its Wi-Fi and its shop, for floor.py and others: parts that know nothing of a store's day."""
+"""A store's handheld and its Wi-Fi, for floor.py and others: parts that know nothing of a store's day."""
 
 import os
-import re
 import signal
 import socket
-import subprocess
-import sys
 import threading
 import time
 from pathlib import Path
 
-from tests.support.launcher import Launcher
 from tests.support.checks import until
 from tests.support.driver import WIDE, Browser, Checks, Refused, ended
 
@@ -107,79 +103,6 @@ class Wifi:
                 end.shutdown(socket.SHUT_RDWR)
             except OSError:
                 pass  # closed already
-
-
-class Shop:
-    """A shop of real processes, and its command lines."""
-
-    def __init__(self, program: str, folder: Path, environment: dict[str, str] | None = None, options: tuple[str, ...] = ()) -> None:
-        self.program, self.folder = program, folder
-        self.environment, self.addresses, self.badges, self.door, self.floor = os.environ | (environment or {}), {}, {}, {}, ""
-        self.launcher = Launcher(program, folder, environment)
-        self.printed = self.launcher.start(*options)
-        self.process = self.launcher.process
-        self.reborn: subprocess.Popen | None = None
-        for line in self.printed.splitlines():
-            if match := re.match(r"The floor of store-1 is open: http://(\S+):(\d+)/", line):
-                self.floor = (match[1], int(match[2]))
-            elif match := re.match(r"The shop is open: (\S+)", line):
-                self.door["address"] = match[1]
-            elif match := re.match(r"  (name|password) +(\S+)", line):
-                self.door[match[1]] = match[2]
-            elif match := re.match(r"  (\S+) +badge (\S+) +PIN (\S+)", line):
-                self.badges[match[1]] = (match[2], match[3])
-            elif match := re.match(r"  export (\w+)=(\S+)", line):
-                self.environment[match[1]] = match[2]
-            elif match := re.match(r"  (127\.0\.0\.1:\d+) +(\S+)", line):
-                self.addresses[match[2]] = match[1]
-
-    def run(self, kind: str, *arguments: str, node: str = "store-1", seconds: float = 60, typed: str = "") -> str:
-        """A command line of a service."""
-        if kind == "node":
-            where = ["--node", node, "--address", self.addresses[f"node-{node}"]]
-        else:
-            where = ["--address", ",".join(at for name, at in self.addresses.items() if name.startswith(kind))]
-        command = [self.program, "service", kind, *arguments, *where]
-        done = subprocess.run(command, env=self.environment, capture_output=True, text=True, timeout=seconds, input=typed)
-        if done.returncode != 0:
-            raise RuntimeError(f"{' '.join(arguments)}: {done.stderr.strip()}")
-        return done.stdout
-
-    def services(self, kind: str) -> list[int]:
-        """Processes of a kind, by their ids."""
-        found = []
-        for one in Path("/proc").iterdir():
-            try:
-                words = (one / "cmdline").read_bytes().split(b"\0")
-                parent = re.search(r"PPid:\s+(\d+)", (one / "status").read_text())
-            except (OSError, NotADirectoryError):
-                continue
-            if parent and int(parent[1]) == self.process.pid and words[1:3] == [b"service", kind.encode()]:
-                found.append(int(one.name))
-        return found
-
-    def kill_node(self) -> None:
-        """The store's node dies without a word."""
-        if self.reborn:
-            ended(self.reborn, signal.SIGKILL)
-            return
-        mine = [one for one in self.services("node") if b"store-1" in Path(f"/proc/{one}/cmdline").read_bytes()]
-        self.command = Path(f"/proc/{mine[0]}/cmdline").read_text().rstrip("\0").split("\0")
-        os.kill(mine[0], signal.SIGKILL)
-
-    def start_node(self) -> None:
-        """It starts again on its data. Only the main thread may do this: the node ends with the thread that started it."""
-        with (self.folder / "logs" / "node-store-1.log").open("a") as log:
-            self.reborn = subprocess.Popen(self.command, env=self.environment | {"RUST_LOG": "info"}, stdout=log, stderr=log)
-
-    def end(self) -> None:
-        if self.reborn:
-            ended(self.reborn, signal.SIGTERM)
-        ended(self.process, signal.SIGINT)
-        sys.stderr.write(self.launcher.log.read_text().removeprefix(self.printed))
-
-    def labels(self) -> int:
-        return len(list((self.folder / "labels").glob("*.zpl")))
 
 
 class Hand:

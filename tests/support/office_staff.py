@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.driver import ELEMENT, SIZES, WIDE, Browser, Checks, Refused
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 
 PASSWORD = "one of the long passwords"
 OWNER = "shopkeeper"
@@ -96,10 +96,10 @@ class Office:
 
     def __init__(self, shop: Shop, browser: Browser, checks: Checks, manual: Path | None) -> None:
         self.shop, self.browser, self.checks, self.manual = shop, browser, checks, manual
-        self.base: str = shop.door["address"].rstrip("/")
+        self.base: str = shop.address.rstrip("/")
         self.inspected: set[str] = set()
         self.sessions = {OWNER: Session(self.base)}
-        self.sessions[OWNER].submit("/sign-in", {"name": OWNER, "password": shop.door["password"]})
+        self.sessions[OWNER].submit("/sign-in", {"name": OWNER, "password": shop.password})
         browser.size(WIDE)
 
     def session(self, name: str) -> Session:

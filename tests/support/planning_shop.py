@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 from tests.support.checks import eventually
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 
 PASSWORD = "one of the long passwords"
 DC, STORE = "dc-1", "store-1"
@@ -22,8 +22,8 @@ class Person:
     """Somebody with a new account, who signs in again when their session has ended."""
 
     def __init__(self, shop: Shop, name: str, role: str) -> None:
-        shop.run("desk", "account", "add", name, "--role", role, typed=PASSWORD)
-        self.name, self.address, self.cookie = name, urlsplit(shop.door["address"]).netloc, ""
+        shop.service("desk", "account", "add", name, "--role", role, typed=PASSWORD)
+        self.name, self.address, self.cookie = name, urlsplit(shop.address).netloc, ""
 
     def send(self, path: str, body: str | None = None, media_type: str = "application/json") -> tuple[int, str]:
         with closing(http.client.HTTPConnection(self.address, timeout=120)) as connection:

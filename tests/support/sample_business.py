@@ -3,25 +3,20 @@
 import difflib
 import html
 import json
-import os
 import re
-import subprocess
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
-import tomllib
-
 from tests.support.checks import eventually as eventually
 from tests.support.checks import expect as expect
-from tests.support.launcher import Launcher
+from tests.support.launcher import PASSPHRASE as PASSPHRASE
+from tests.support.launcher import Shop as Shop
 from tests.support.office_staff import Session
 
-PASSPHRASE = "a long enough passphrase"
 # These tell of the backup itself, and of the sign-in after it.
 CHANGED_BY_A_RESTORE = ("/settings/backups", "/settings/audit", "/account")
 CLOCKS = re.compile(r"(?s)<time\b.*?</time>|\b\d\d?:\d\d(?::\d\d)?\b|\b\d+ (?:s|min|h|seconds?|minutes?|hours?)\b|just now")
@@ -33,82 +28,11 @@ PROMISED_AGAIN = re.compile(r"waits for stock$|comes from Leeds warehouse now$")
 PAGES_OF_A_KIND = 3
 
 
-@dataclass
-class Shop:
-    program: Path
-    folder: Path
-    store: str
-    item: str
-    price: str
-    name: str = ""
-    password: str = ""
-    # Variables of a certificate to use instead of the launcher's.
-    identity: dict[str, str] = field(default_factory=dict)
-
-    @classmethod
-    def of_sample(cls, program: Path, folder: Path) -> "Shop":
-        owner = json.loads((folder / "sample.json").read_text())["people"][0]
-        return cls(program, folder, store="york", item="TEE-NAVY-M", price="18.00", name=owner["name"], password=owner["password"])
-
-    def run(self, *arguments: str, passphrase: str = PASSPHRASE, succeeds: bool = True) -> str:
-        command = [str(self.program), *arguments, "--data", str(self.folder)]
-        return run(command, {"STOCKMESH_PASSPHRASE": passphrase}, succeeds)
-
-    def settings(self, process: str) -> dict[str, Any]:
-        return tomllib.loads((self.folder / "config" / f"{process}.toml").read_text())
-
-    def verb(self, service: str, *arguments: str) -> str:
-        """A verb of a service's command line that needs no connection."""
-        return run([str(self.program), "service", service, *arguments], {})
-
-    def service(self, process: str, *arguments: str, succeeds: bool | None = True) -> str:
-        """A verb of a service's command line, as the operator."""
-        certificates = self.folder / "certificates"
-        files = {"CA": "ca", "CERT": "operator", "KEY": "operator-key"}
-        identity = self.identity or {f"STOCKMESH_TLS_{key}": str(certificates / f"{file}.pem") for key, file in files.items()}
-        port = self.settings(process)["listen"].rpartition(":")[2]
-        return run([str(self.program), "service", process.split("-")[0], *arguments, "--address", f"127.0.0.1:{port}"], identity, succeeds)
-
-    def sell(self) -> None:
-        sale = f"{self.item}=1@{self.price}"
-        self.service(f"node-{self.store}", "sell", "--item", sale, "--currency", "GBP", "--tax", "GB:20", "--tax-included")
-
-    def level(self) -> dict[str, Any]:
-        levels = json.loads(self.service(f"node-{self.store}", "stock", "--item", self.item, "--output", "json"))["levels"]
-        return dict(next(level for level in levels if level["stock_key"] == self.item))
-
-    def sites_of(self, order_id: str) -> list[str]:
-        """The sites from which an order is promised."""
-        order = json.loads(self.service("coordinator-1", "order", "get", order_id, "--output", "json"))
-        allocations = [allocation for line in order["lines"] for allocation in line["allocations"]]
-        return sorted(allocation["node"] for allocation in allocations if allocation["quantity"] > allocation["cancelled"])
-
-    @contextmanager
-    def up(self, *arguments: str) -> Iterator[str]:
-        """Runs the business, and yields what it printed until it was open."""
-        launcher = Launcher(self.program, self.folder)
-        printed = launcher.start(*arguments)
-        try:
-            yield printed
-            launcher.require_running()
-        finally:
-            launcher.stop()
-
-
-def run(command: list[str], environment: dict[str, str], succeeds: bool | None = True) -> str:
-    """`succeeds`: None if either outcome will do."""
-    done = subprocess.run(
-        command, env=os.environ | environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False
-    )
-    expect(succeeds in (None, done.returncode == 0), f"{' '.join(command)}: exit status {done.returncode}\n{done.stdout}{done.stderr}")
-    return done.stdout if succeeds else done.stdout + done.stderr
-
-
 class Office:
     """The owner, signed in."""
 
     def __init__(self, shop: Shop) -> None:
-        self.shop, self.url = shop, f"http://{shop.settings('desk')['pages']['listen']}"
+        self.shop, self.url = shop, shop.address.rstrip("/")
         self.session = Session(self.url)
         self.send("/sign-in", urlencode({"name": shop.name, "password": shop.password}), "application/x-www-form-urlencoded")
 
@@ -196,5 +120,6 @@ def sample(program: Path, folder: Path) -> Iterator[Shop]:
     """Runs a new sample shop."""
     (folder / "settings").mkdir(parents=True)
     (folder / "settings/node.toml").write_text("[[nodes]]\nrules = { devices_ahead_seconds = 2 }\n")
-    with Shop(program, folder, store="", item="", price="").up("--sample"):
-        yield Shop.of_sample(program, folder)
+    shop = Shop(program, folder)
+    with shop.up("--sample"):
+        yield shop

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from tests.support.checks import until
-from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi
+from tests.support.handheld import ENTER, FloorChecks, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.paper import text_of
 
 PLACE = ("--postal-code", "LS1", "--latitude", "51.5", "--longitude=-0.1", "--vat-percent", "20")
@@ -24,14 +25,14 @@ class Store:
     checks: FloorChecks
 
     def ask(self, kind: str, *words: str) -> Any:
-        return json.loads(self.shop.run(kind, *words, "--output", "json"))
+        return json.loads(self.shop.service(kind, *words, "--output", "json"))
 
     def total(self, order: str, field: str) -> int:
         return sum(task[field] for task in self.ask("node", "tasks", "--limit", "1000")["tasks"] if task["order_id"] == order)
 
     def order(self, order: str, lines: dict[str, int], *more: str) -> None:
         words = [word for item, units in lines.items() for word in ("--line", f"{item}={units}@5.00")]
-        self.shop.run("coordinator", "order", "place", "--id", order, *words, *PLACE, *more)
+        self.shop.service("coordinator", "order", "place", "--id", order, *words, *PLACE, *more)
         if not until(lambda: self.total(order, "quantity") == sum(lines.values()), 60):
             raise RuntimeError(f"the store has no work for {order}")
 

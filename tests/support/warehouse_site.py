@@ -11,7 +11,7 @@ from typing import Any
 
 from tests.support.callers import Certified, Json, Person, request_id
 from tests.support.checks import eventually
-from tests.support.sample_business import Shop
+from tests.support.launcher import Shop
 
 SITE, PIN = "warehouse", "4827"
 NODE = f"node-{SITE}"
@@ -95,5 +95,6 @@ def warehouse(program: Path, folder: Path, stations: int) -> Iterator[Site]:
     (folder / "settings").mkdir(parents=True)
     lines = [f"{json.dumps(name)} = {json.dumps(printer.address)}" for name, printer in printers.items()]
     (folder / f"settings/{NODE}.toml").write_text("\n".join(["[floor.stations]", *lines, ""]))
-    with Shop(program, folder, store="", item="", price="").up("--sample"):
-        yield Site(Shop.of_sample(program, folder), printers)
+    shop = Shop(program, folder)
+    with shop.up("--sample"):
+        yield Site(shop, printers)

@@ -31,8 +31,8 @@ from tests.scenarios.business.chain_world import SITES, STANDARD, Order, World
 from tests.scenarios.business.first_day import OWNER, CountingBrowser
 from tests.support.checks import until, verdict
 from tests.support.driver import Checks, Refused, new_folder, page_options
+from tests.support.launcher import Shop
 from tests.support.office_staff import PASSWORD, Session, Stuck
-from tests.support.sample_business import Shop
 
 LONDON = ZoneInfo("Europe/London")
 # Lines of a basket that counts as small.
@@ -275,7 +275,7 @@ def main() -> int:
         cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe)
         today, progress = set_clock(folder), folder / "progress.json"
-        said = cleanup.enter_context(Shop(Path(arguments.program).resolve(), folder / "business", "", "", "").up())
+        said = cleanup.enter_context(Shop(Path(arguments.program).resolve(), folder / "business").up())
         link, page, done = json.loads(progress.read_text()) if progress.exists() else (re.findall(r"http://\S+/welcome\S+", said)[0], "", 0)
         office = ChainOwner(link, browser, checks, folder, World(arguments.data, arguments.seed), today)
         try:

@@ -30,7 +30,8 @@ import tomllib
 
 from tests import ROOT
 from tests.support.checks import TIMEOUT_SECONDS, eventually, expect
-from tests.support.sample_business import Shop, sample
+from tests.support.launcher import Shop
+from tests.support.sample_business import sample
 
 BLOCK = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```")
 HEREDOC = re.compile(r"(?ms)^cat > (\S+) <<(\w+)\n(.*?)^\2\n")
@@ -168,8 +169,7 @@ class Checker:
     def execute(self, words: list[str], is_operator: bool = False) -> subprocess.CompletedProcess[str]:
         service = words[0].removeprefix("stockmesh-")
         start = [self.shop.program, "service", service] if service in CERTIFICATES else [self.shop.program.with_name(words[0])]
-        files = {"CA": "ca", "CERT": "operator", "KEY": "operator-key"} if is_operator else {}
-        identity = {f"STOCKMESH_TLS_{name}": str(self.shop.folder / f"certificates/{file}.pem") for name, file in files.items()}
+        identity = self.shop.certificate("operator") if is_operator else {}
         return subprocess.run(
             [*map(str, start), *words[1:]],
             cwd=self.work,

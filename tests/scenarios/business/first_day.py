@@ -26,7 +26,7 @@ from tests.support.cashier import Cashier
 from tests.support.checks import until, verdict
 from tests.support.driver import WIDE, Browser, Checks, Refused, page_options
 from tests.support.handheld import ENTER, Hand
-from tests.support.launcher import Launcher
+from tests.support.launcher import Shop
 from tests.support.office_staff import PASSWORD, Office, Session, Stuck, kind_of
 
 OWNER, PIN, MAIL_PASSWORD = "olive", "4827", "the mail password"
@@ -116,9 +116,9 @@ class Owner(Office):
 
 def start(program: str, folder: Path, cleanup: ExitStack) -> str:
     """Runs the one command, and returns the owner's link."""
-    launcher = Launcher(program, folder / "business")
-    cleanup.callback(launcher.stop)
-    link = re.search(r"http://\S+/welcome\?token=\w+", printed := launcher.start())
+    shop = Shop.started(program, folder / "business")
+    cleanup.callback(shop.stop)
+    link = re.search(r"http://\S+/welcome\?token=\w+", printed := shop.log.read_text())
     return link[0] if link else sys.exit(f"stockmesh up prints no link for the owner:\n{printed}")
 
 
@@ -383,7 +383,7 @@ def main() -> int:
             review(office, MailHandler.mails)
             afterwards(office)
         except (Stuck, Refused) as error:
-            checks.that(False, f"the day stops: {error}\n        {browser.here()}: {office.text()[:1500]}\n{(folder / 'launcher.log').read_text()}")
+            checks.that(False, f"the day stops: {error}\n        {browser.here()}: {office.text()[:1500]}\n{(folder / 'business.log').read_text()}")
     return verdict()
 
 

@@ -25,7 +25,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 from tests.support.planning_shop import DC, STORE, Person, sale_line, until
 
 # The sample's items: net price in pence, and units a day at the till. The web sells half as many.
@@ -84,7 +84,7 @@ class Business:
         return units
 
     def at(self, site: str, method: str, **request: Any) -> Any:
-        return json.loads(self.shop.run("node", "call", method, "--json", json.dumps(request | {"node": site}), "--output", "json", node=site))
+        return json.loads(self.shop.service(f"node-{site}", "call", method, "--json", json.dumps(request | {"node": site}), "--output", "json"))
 
     def site_stock(self) -> Units:
         levels = [(site, level) for site in (DC, STORE) for level in self.at(site, "NodeService/ListStock")["levels"]]
@@ -228,11 +228,11 @@ def main() -> int:
         clock = Path(folder, "clock")
         set_clock(clock, 0)
         faked = {"LD_PRELOAD": str(library), "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-        shop = Shop(str(Path(arguments.program).resolve()), Path(folder, "shop"), faked)
+        shop = Shop.started(arguments.program, Path(folder, "shop"), environment=faked)
         try:
             figures = run(shop, clock, arguments.days)
         finally:
-            shop.end()
+            shop.stop()
         expect("errors in the logs", [line for log in shop.folder.glob("logs/*") for line in log.read_text().splitlines() if "ERROR" in line], [])
     fill_rate, cover_days = figures["sold"] / figures["wanted"], figures["held"] / (figures["sold"] + figures["web"])
     print(f"\n{arguments.days} days in {time.monotonic() - started:.0f} s. Nothing was ordered twice, and stock and books agree.")

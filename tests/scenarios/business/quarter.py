@@ -42,12 +42,12 @@ class Quarter:
 
     def kill_a_service(self) -> None:
         business = self.business
-        name, process = business.random.choice(sorted(business.launcher.services().items()))
+        name, process = business.random.choice(sorted(business.shop.services().items()))
         print(f"{business.today}: {name} is killed", flush=True)
         os.kill(process, signal.SIGKILL)
-        eventually(f"{name} starts again", lambda: business.launcher.services().get(name, process) == process)
+        eventually(f"{name} starts again", lambda: business.shop.services().get(name, process) == process)
         business.sign_in()
-        business.launcher.wait_until_agreed()
+        business.wait_until_agreed()
 
     def dismiss_restart(self) -> None:
         owner, notice = self.business.owner, "failed and was restarted"
@@ -61,13 +61,13 @@ class Quarter:
 
     def trade_and_restore(self) -> None:
         """The stores' day is younger than the backup."""
-        business, file = self.business, str(self.business.launcher.folder.parent / "morning.backup")
-        business.launcher.run("backup", file)
+        business, file = self.business, str(self.business.shop.folder.parent / "morning.backup")
+        business.shop.run("backup", file)
         self.stores.trade()
-        business.launcher.wait_until_agreed()
-        business.launcher.stop()
-        business.launcher.run("restore", file, "--yes")
-        business.launcher.start()
+        business.wait_until_agreed()
+        business.shop.stop()
+        business.shop.run("restore", file, "--yes")
+        business.shop.start()
         business.sign_in()
         print(f"{business.today}: restored", flush=True)
 
@@ -173,7 +173,7 @@ def main() -> int:
     else:
         expect(not arguments.fault, "the mistake is not noticed")
     finally:
-        business.launcher.stop()
+        business.shop.stop()
     print(f"{arguments.days} days in {time.monotonic() - begun:.0f} s")
     shutil.rmtree(work)
     return 0

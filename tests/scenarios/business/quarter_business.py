@@ -11,10 +11,11 @@ from pathlib import Path
 from tests.doubles.amazon_double import CREDENTIALS, Double
 from tests.doubles.amazon_seller import UK
 from tests.doubles.outside_world import World
-from tests.scenarios.business.quarter_launcher import Clock, ClockedLauncher
+from tests.scenarios.business.quarter_clock import Clock
 from tests.scenarios.business.quarter_tally import PROMOTION_PERCENT, Basket, Item, Tally, read_baskets
 from tests.support.checks import eventually, expect
 from tests.support.floor_user import FloorUser
+from tests.support.launcher import Shop
 from tests.support.office_staff import PASSWORD, Session
 from tests.support.page_user import PageUser
 
@@ -54,8 +55,11 @@ class Business:
         self.new_items = self.items[3::8]
         self.by_sku = {item.sku: item for item in self.items}
         self.clock, self.today = Clock(work / "clock"), datetime.date.min
-        self.launcher, self.world, self.amazon = ClockedLauncher(program, work / "business", self.clock.environment), World(work), Double(AMAZON_SPEED)
+        self.shop, self.world, self.amazon = Shop(program, work / "business", self.clock.environment, passphrase=None), World(work), Double(AMAZON_SPEED)
         self.owner, self.web_shop, self.floors = PageUser(""), Session(""), dict[str, FloorUser]()
+
+    def wait_until_agreed(self) -> None:
+        eventually("the services", lambda: "stock and books agree" not in (said := self.shop.run("status", "--check", succeeds=None)) and said)
 
     def chance(self, share: float) -> bool:
         return self.random.random() < share
@@ -92,13 +96,13 @@ class Business:
         return next(field["value"] for field in self.owner.main.all("input") if field["id"] == "secret")
 
     def set_up(self) -> None:
-        settings = self.launcher.folder / "settings"
+        settings = self.shop.folder / "settings"
         settings.mkdir(parents=True)
         doubles = f'{self.world.settings}from = "shop@shop.example"\n[amazon]\nredirect = "{self.amazon.url}"\ndelay_seconds = 1\n'
         (settings / "desk.toml").write_text(doubles)
         # Otherwise a restore waits five minutes for tills whose clocks are ahead.
         (settings / "node.toml").write_text("[[nodes]]\nrules = { devices_ahead_seconds = 2 }\n")
-        base, link = re.findall(r"(http://[^/]+)(/welcome\?token=\w+)", self.launcher.start())[0]
+        base, link = re.findall(r"(http://[^/]+)(/welcome\?token=\w+)", self.shop.start())[0]
         self.owner, self.web_shop = PageUser(base), Session(base)
         self.owner.open(link)
         self.owner.press("Create account", {"name": OWNER, "password": PASSWORD, "repeated": PASSWORD})

@@ -27,7 +27,7 @@ from urllib.parse import urlencode
 from tests.doubles.stripe_terminal import DECLINED_CARD, FEE_MINOR, GOOD_CARD, Answer, Call, Double, Relay, departures, refusal, test_mode
 from tests.support.callers import Cashier, Json, Person
 from tests.support.checks import eventually, expect
-from tests.support.sample_business import Shop, run
+from tests.support.launcher import Shop
 
 PRICE, PIN = 1800, "4827"
 
@@ -271,7 +271,7 @@ def judge(store: Store, opening: Callable[[str], int]) -> None:
     (path := shop.folder.parent / "payout.csv").write_text(stripe.payout(str(datetime.date.today()))[0])
     shop.service("finance", "import", str(path), "--entity", "MAIN", "--book")
     eventually("the payout", lambda: differences(dict.fromkeys(owed, 0) | {"Expenses:PaymentFees": FEE_MINOR * len(charged)}))
-    eventually("the check", lambda: "agree" not in (said := run([str(shop.program), "status", "--check", "--data", str(shop.folder)], {}, None)) and said)
+    eventually("the check", lambda: "agree" not in (said := shop.run("status", "--check", succeeds=None)) and said)
     print(f"{len(charged)} cards charged once, {len(stripe.intents()) - len(charged)} released; the payout clears them")
 
 
@@ -286,8 +286,9 @@ def main() -> None:
     program, folder = arguments.program.resolve(), Path(tempfile.mkdtemp(prefix="stockmesh-readers-")) / "shop"
     print(f"After a failure, logs stay in {folder}", flush=True)
     stripe.connect(folder)
-    with Shop(program, folder, store="", item="", price="").up("--sample"), ExitStack() as ends:
-        store = Store(Shop.of_sample(program, folder), stripe, not arguments.no_kills)
+    shop = Shop(program, folder)
+    with shop.up("--sample"), ExitStack() as ends:
+        store = Store(shop, stripe, not arguments.no_kills)
         ends.callback(store.leave_to_launcher)
         opening = balances(store.shop)
         store.tills = [Till(store, number) for number, _ in enumerate(SCENARIOS, 1)]

@@ -23,7 +23,8 @@ from tests.scenarios.floor import till
 from tests.support.checks import WRONG, until, verdict
 from tests.support.cashier import Cashier
 from tests.support.driver import Browser, Keyboard, Refused, page_options
-from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi
+from tests.support.handheld import ENTER, FloorChecks, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.scenarios.floor.till import plate
 
 # Steps that are sent while the Wi-Fi comes and goes: an even number.
@@ -39,12 +40,12 @@ def fill(shop: Shop) -> None:
     """The day before: bins, codes, orders, deliveries, a count."""
     codes = shop.folder / "codes.csv"
     codes.write_text("item,scan_codes\nMUG-BLUE,5012345678900\n")
-    shop.run("coordinator", "item", "import", str(codes))
+    shop.service("coordinator", "item", "import", str(codes))
     for at, (place, item) in enumerate((("B-14-3", "MUG-BLUE"), ("C-02-1", "TEA-500"), ("D-07-4", "PLATE-26")), 1):
-        shop.run("node", "bins", "set", place, "--walk-order", str(at))
-        shop.run("node", "put-away", item, str(units_in(shop, "--item", item)), "--to", place)
-    shop.run("node", "receive", "--line", "LAMP=2@60.00", "--currency", "GBP")
-    shop.run("desk", "customer", "set", "ada", "--name", "Ada Sample")
+        shop.service("node", "bins", "set", place, "--walk-order", str(at))
+        shop.service("node", "put-away", item, str(units_in(shop, "--item", item)), "--to", place)
+    shop.service("node", "receive", "--line", "LAMP=2@60.00", "--currency", "GBP")
+    shop.service("desk", "customer", "set", "ada", "--name", "Ada Sample")
     day = datetime.date.today().isoformat()
     place = ["--postal-code", "LS1", "--latitude", "51.5", "--longitude=-0.1", "--vat-percent", "20"]
     orders = {
@@ -52,21 +53,21 @@ def fill(shop: Shop) -> None:
         "DAY-4": ["TEA-500=2@5.00"],
     }
     for order, lines in orders.items():
-        shop.run("coordinator", "order", "place", "--id", order, *[word for line in lines for word in ("--line", line)], *place)
-    shop.run("coordinator", "order", "place", "--id", "FETCH-1", "--line", "TEAPOT=1@18.00", "--customer", "ada", "--pickup-at", "store-1", *place)
+        shop.service("coordinator", "order", "place", "--id", order, *[word for line in lines for word in ("--line", line)], *place)
+    shop.service("coordinator", "order", "place", "--id", "FETCH-1", "--line", "TEAPOT=1@18.00", "--customer", "ada", "--pickup-at", "store-1", *place)
     lines = ["--line", "PLATE-26=6@27.00", "--line", "MUG-BLUE=4@12.00"]
-    shop.run("coordinator", "purchase", "create", "PO-2217", "--supplier", "S-1", "--node", "store-1", "--expected", day, *lines)
-    shop.run("coordinator", "transfer", "create", "T-9", "--from", "dc-1", "--to", "store-1", "--expected", day, "--line", "TOWEL=6")
-    shop.run("coordinator", "transfer", "release", "T-9")
+    shop.service("coordinator", "purchase", "create", "PO-2217", "--supplier", "S-1", "--node", "store-1", "--expected", day, *lines)
+    shop.service("coordinator", "transfer", "create", "T-9", "--from", "dc-1", "--to", "store-1", "--expected", day, "--line", "TOWEL=6")
+    shop.service("coordinator", "transfer", "release", "T-9")
     arrived(shop, "transfer/T-9", "dc-1")
-    shop.run("node", "ship", "--order", "transfer/T-9", "--carrier", "own", node="dc-1")
-    shop.run("node", "count", "request", "--bin", "D-07-4", "--reference", "Shelf D-07")
+    shop.service("node-dc-1", "ship", "--order", "transfer/T-9", "--carrier", "own")
+    shop.service("node", "count", "request", "--bin", "D-07-4", "--reference", "Shelf D-07")
     for order in (*orders, "FETCH-1"):
         arrived(shop, order)
 
 
 def arrived(shop: Shop, order: str, node: str = "store-1") -> None:
-    if not until(lambda: order in shop.run("node", "tasks", "--open", node=node), 60):
+    if not until(lambda: order in shop.service(f"node-{node}", "tasks", "--open"), 60):
         sys.exit(f"{node} has no work for order {order}")
 
 
@@ -196,10 +197,10 @@ def goods_in(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     hand.tap("Finish delivery")
     checks.that(hand.sees("5 items received", "#said"), f"a transfer too: {hand.see('#said')!r}")
     hand.count("receive a transfer", 5)
-    checks.that("T-9" in shop.run("node", "transfer", "list"), "the transfer is booked in")
+    checks.that("T-9" in shop.service("node", "transfer", "list"), "the transfer is booked in")
     for button in ("T-9", "Report shortage", "Close delivery"):
         hand.tap(button)
-    is_lost = until(lambda: '"short": 1' in shop.run("coordinator", "transfer", "list", "--output", "json"))
+    is_lost = until(lambda: '"short": 1' in shop.service("coordinator", "transfer", "list", "--output", "json"))
     checks.that(is_lost, "a unit that never came is no longer in transit")
 
     hand.home()
@@ -211,7 +212,7 @@ def goods_in(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     hand.scan("B-14-3")
     checks.that(hand.sees("B-14-3", "#said"), f"an item and its bin are two scans: {hand.see('#said')!r}")
     hand.count("put towels away", 1)
-    checks.that("B-14-3" in shop.run("node", "holdings", "--item", "TOWEL"), "they lie there")
+    checks.that("B-14-3" in shop.service("node", "holdings", "--item", "TOWEL"), "they lie there")
 
 
 def pickup(hand: Hand, checks: FloorChecks, *_) -> None:
@@ -292,7 +293,7 @@ def out_of_reach(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> Non
     """No Wi-Fi, and the battery dies; afterwards everything takes effect once."""
     place = ["--postal-code", "LS1", "--latitude", "51.5", "--longitude=-0.1", "--vat-percent", "20"]
     for order, units in (("AWAY-1", 2), ("AWAY-2", 1)):
-        shop.run("coordinator", "order", "place", "--id", order, "--line", f"TEA-500={units}@5.00", *place)
+        shop.service("coordinator", "order", "place", "--id", order, "--line", f"TEA-500={units}@5.00", *place)
         arrived(shop, order)
     hand.home()
     # Pages, jobs and codes for the time out of reach are fetched in the background, once they are old.
@@ -322,8 +323,8 @@ def out_of_reach(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> Non
     hand.browser.go(f"{hand.base}/pick?order=AWAY-2")
     until(lambda: name_on(plate(hand)))
     # Its customer changes their mind, while its goods are taken from the shelf.
-    shop.run("coordinator", "order", "cancel", "AWAY-2")
-    until(lambda: "AWAY-2" not in shop.run("node", "tasks", "--open"))
+    shop.service("coordinator", "order", "cancel", "AWAY-2")
+    until(lambda: "AWAY-2" not in shop.service("node", "tasks", "--open"))
     hand.scan("TEA-500")
     hand.browser.go(f"{hand.base}/sell")
     until(lambda: hand.see(".plate"))
@@ -333,11 +334,11 @@ def out_of_reach(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> Non
     hand.scan("TOWEL")
     checks.that(hand.sees("£7.20", ".plate"), f"a scan begins the next customer's sale: {hand.see()!r}")
     Cashier(hand).tap("One fewer")
-    before = shop.run("node", "stock", "--item", "TEA-500")
+    before = shop.service("node", "stock", "--item", "TEA-500")
     wifi.there = True
     checks.that(hand.sees("Online", "#link", 40), f"with the Wi-Fi everything is sent: {hand.see('#link')!r}")
-    checks.that("AWAY-1" not in shop.run("node", "tasks", "--open"), "the parcel has left")
-    checks.that(before != shop.run("node", "stock", "--item", "TEA-500"), "the stock knows")
+    checks.that("AWAY-1" not in shop.service("node", "tasks", "--open"), "the parcel has left")
+    checks.that(before != shop.service("node", "stock", "--item", "TEA-500"), "the stock knows")
     hand.home()
     checks.that("Problems" in hand.see(), "what could not take effect waits for a person")
     checks.page("home-refused")
@@ -351,7 +352,7 @@ def out_of_reach(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> Non
 
 def storm(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> None:
     """The Wi-Fi comes and goes while many steps are sent, and the browser dies: each takes effect once, in its order."""
-    shop.run("node", "bins", "set", "STORM", "--walk-order", "9")
+    shop.service("node", "bins", "set", "STORM", "--walk-order", "9")
     hand.browser.go(f"{hand.base}/item?item=TEA-500&from=C-02-1")
     wifi.cut()
     # One unit goes there and back, again and again: a step that is lost, doubled or too early is refused, or leaves another number.
@@ -381,17 +382,17 @@ def storm(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> None:
 
 
 def units_in(shop: Shop, *where: str) -> int:
-    held = shop.run("node", "holdings", *where, "--output", "json")
+    held = shop.service("node", "holdings", *where, "--output", "json")
     return sum(int(one) for one in re.findall(r'"quantity": ?"?(\d+)', held))
 
 
 def alone(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     """The link of the store is cut: the coordinator does not answer."""
     place = ["--postal-code", "LS1", "--latitude", "51.5", "--longitude=-0.1", "--vat-percent", "20"]
-    shop.run("coordinator", "order", "place", "--id", "ALONE-1", "--line", "TEA-500=1@5.00", *place)
+    shop.service("coordinator", "order", "place", "--id", "ALONE-1", "--line", "TEA-500=1@5.00", *place)
     arrived(shop, "ALONE-1")
     time.sleep(6)  # the desk tells the node whose it is
-    silent = shop.services("coordinator")
+    silent = shop.pids("coordinator")
     for one in silent:
         os.kill(one, signal.SIGSTOP)
     try:
@@ -424,8 +425,8 @@ def own_carrier(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     day = datetime.date.today().isoformat()
 
     def packs(transfer: str) -> None:
-        shop.run("coordinator", "transfer", "create", transfer, "--from", "store-1", "--to", "dc-1", "--expected", day, "--line", "PLATE-26=1")
-        shop.run("coordinator", "transfer", "release", transfer)
+        shop.service("coordinator", "transfer", "create", transfer, "--from", "store-1", "--to", "dc-1", "--expected", day, "--line", "PLATE-26=1")
+        shop.service("coordinator", "transfer", "release", transfer)
         arrived(shop, f"transfer/{transfer}")
         hand.browser.go(f"{hand.base}/pack?order=transfer/{transfer}")
         checks.that(hand.sees("Tracking number"), f"the page asks for carrier and number: {hand.see()!r}")
@@ -474,7 +475,7 @@ def evening(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
 
 def dismissed(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     """The office takes the badge of the person who is signed in back."""
-    shop.run("desk", "account", "badge", "morgan", "--take")
+    shop.service("desk", "account", "badge", "morgan", "--take")
 
     def is_out() -> bool:
         hand.browser.go(f"{hand.base}/more")
@@ -518,7 +519,7 @@ def main() -> int:
     parser.add_argument("--keyboard", action="store_true", help="everything is done by keyboard")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-floor-", ignore_cleanup_errors=True) as folder:
-        shop = Shop(arguments.program, Path(folder) / "shop")
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
         try:
             fill(shop)
             wifi = Wifi(*shop.floor)
@@ -535,7 +536,7 @@ def main() -> int:
                 checks.browser = hand.browser
             hand.end()
         finally:
-            shop.end()
+            shop.stop()
     print(f"{'work':<44}{'units':>6}{'scans':>6}{'taps':>6}{'typed':>6}")
     sums = ("a day", *(sum(row[n] for row in hand.tally) for n in range(1, 5)))
     for work, units, scans, taps, typed in (*hand.tally, sums):

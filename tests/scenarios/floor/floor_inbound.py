@@ -9,7 +9,8 @@ from functools import cache
 from typing import Any
 
 from tests.support.checks import until
-from tests.support.handheld import ENTER, Hand, Shop
+from tests.support.handheld import ENTER, Hand
+from tests.support.launcher import Shop
 from tests.support.office_staff import OWNER, PASSWORD, Session
 from tests.support.store_staff import Store, enter, visit
 
@@ -21,8 +22,8 @@ SUPPLIER, NEW_CODE, WRONG_CODE = "stoke-potteries", "4006381333931", "96385074"
 
 @cache
 def owner(shop: Shop) -> Session:
-    session = Session(shop.door["address"].rstrip("/"))
-    session.submit("/sign-in", {"name": OWNER, "password": shop.door["password"]})
+    session = Session(shop.address.rstrip("/"))
+    session.submit("/sign-in", {"name": OWNER, "password": shop.password})
     return session
 
 
@@ -30,9 +31,9 @@ def fill(shop: Shop) -> None:
     """Four items that only the store has, their supplier, and an order of two cases of plates."""
     items = shop.folder / "inbound.csv"
     items.write_text("item,description,weight_grams\n" + "".join(f"{item},{name},300\n" for item, name in NAMES.items()))
-    shop.run("coordinator", "item", "import", str(items))
-    shop.run("coordinator", "node", "range", "store-1", "--all", "--wait", "30")
-    shop.run("node", "receive", *(f"--line={item}={units}@{units * COST_MINOR // 100}" for item, units in OPENING_UNITS.items()), "--currency", "GBP")
+    shop.service("coordinator", "item", "import", str(items))
+    shop.service("coordinator", "node", "range", "store-1", "--all", "--wait", "30")
+    shop.service("node", "receive", *(f"--line={item}={units}@{units * COST_MINOR // 100}" for item, units in OPENING_UNITS.items()), "--currency", "GBP")
     office = owner(shop)
     invitation = office.submit("/settings/people/new", {"name": "ines", "signs-in": "link", "controller": "yes", "do": "save"})
     controller = Session(office.base)
@@ -43,7 +44,7 @@ def fill(shop: Shop) -> None:
     controller.call("SupplierService/DecideSupplierChange", {"change_id": change["change_id"], "approve": True})
     today = datetime.date.today().isoformat()
     for order, line in (("IN-PO-1", f"{PLATE}=8@16.00"), ("IN-PO-2", f"{GUEST}=3@6.00")):
-        shop.run("coordinator", "purchase", "create", order, "--supplier", SUPPLIER, "--node", "store-1", "--expected", today, "--line", line)
+        shop.service("coordinator", "purchase", "create", order, "--supplier", SUPPLIER, "--node", "store-1", "--expected", today, "--line", line)
 
 
 def stock(store: Store, item: str, *fields: str) -> list[int]:
@@ -110,7 +111,7 @@ def look_ups(store: Store) -> None:
     alex.tap("Pick")
     store.sees(alex, "Take", "its pick is one tap away")
     visit(alex, "/")
-    store.shop.run("coordinator", "order", "cancel", "IN-1")
+    store.shop.service("coordinator", "order", "cancel", "IN-1")
     alex.type("#code", "grey hoodie" + ENTER)
     alex.tap("Hoodie")
     store.sees(alex, "£42.00", "a name finds an item with its price")
@@ -156,7 +157,7 @@ def sale_during_count(store: Store) -> None:
         alex.tap("Count")
         alex.tap("Terry bath")
         count(store, BATH, 19)
-        store.shop.run("node", "sell", "--line", f"{BATH}=2@20.00", "--currency", "GBP", "--tax", "GB:20", "--tender", "card")
+        store.shop.service("node", "sell", "--line", f"{BATH}=2@20.00", "--currency", "GBP", "--tax", "GB:20", "--tender", "card")
         count(store, GUEST, 4)
         alex.browser.run("document.getElementById('n').value = '3'")
         alex.scan(MUG)
@@ -185,7 +186,7 @@ def sale_during_count(store: Store) -> None:
 
 def review_at_desk(store: Store) -> None:
     sold_at = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    count_id = re.findall(r"c\d+-\d+", store.shop.run("node", "count", "request", "--item", BATH, "--item", MUG))[0]
+    count_id = re.findall(r"c\d+-\d+", store.shop.service("node", "count", "request", "--item", BATH, "--item", MUG))[0]
     visit(store.alex, f"/count?id={count_id}")
     count(store, BATH, 16)
     store.alex.tap("Finish count")
@@ -199,7 +200,7 @@ def review_at_desk(store: Store) -> None:
     count(store, MUG, 35)
     store.alex.tap("Finish count")
     store.sees(store.alex, "Stock is up to date", "the mugs were there")
-    store.shop.run("node", "counter", "record", "IN-LATE", "--time", sold_at, "--line", f"{BATH}=1@10.00", "--currency", "GBP", "--tender", "card")
+    store.shop.service("node", "counter", "record", "IN-LATE", "--time", sold_at, "--line", f"{BATH}=1@10.00", "--currency", "GBP", "--tender", "card")
     store.equal(lambda: stock(store, BATH, "on_hand", "adjusted_total"), [16, -2], "a sale from before the count reverses that loss")
 
 
@@ -230,8 +231,8 @@ def held_goods(store: Store) -> None:
     for button in ("IN-PO-2", "Report shortage", "Close delivery"):
         alex.tap(button)
     store.sees(alex, "Delivery closed", "a shortage is reported on purpose")
-    store.shop.run("node", "sell", "--sale-id", "IN-SALE", "--line", f"{PLATE}=1@5.00", "--currency", "GBP", "--tender", "card")
-    store.shop.run("node", "return", "receive", PLATE, "1", "--sale", "IN-SALE")
+    store.shop.service("node", "sell", "--sale-id", "IN-SALE", "--line", f"{PLATE}=1@5.00", "--currency", "GBP", "--tender", "card")
+    store.shop.service("node", "return", "receive", PLATE, "1", "--sale", "IN-SALE")
     visit(alex, "/held")
     store.sees(alex, "Only a manager can restock it", "an associate is not offered to restock a held return")
     alex.browser.run("Object.assign(document.querySelector('[value=held-return]').form.querySelector('button'), { value: 'restock' }).click()")
@@ -247,9 +248,9 @@ def held_goods(store: Store) -> None:
 
 def nothing_arrives(store: Store) -> None:
     alex, today = store.alex, datetime.date.today().isoformat()
-    store.shop.run("coordinator", "purchase", "create", "IN-PO-3", "--supplier", SUPPLIER, "--node", "store-1", "--expected", today, "--line", f"{BATH}=3@6.00")
+    store.shop.service("coordinator", "purchase", "create", "IN-PO-3", "--supplier", SUPPLIER, "--node", "store-1", "--expected", today, "--line", f"{BATH}=3@6.00")
     awaits(store, alex, "/receive", "IN-PO-3", "a delivery is due")
-    count_id = re.findall(r"c\d+-\d+", store.shop.run("node", "count", "request", "--item", BATH))[0]
+    count_id = re.findall(r"c\d+-\d+", store.shop.service("node", "count", "request", "--item", BATH))[0]
     visit(alex, f"/count?id={count_id}")
     count(store, BATH, 22)
     store.sees(alex, "3 due with IN-PO-3", "a count's line names the delivery")
@@ -257,7 +258,7 @@ def nothing_arrives(store: Store) -> None:
     alex.tap("Undo")
     store.equal(lambda: alex.browser.run("return document.getElementById('n')?.value"), "1", "Undo brings back the figure before the typed one")
     alex.tap("Undo")
-    store.shop.run("node", "count", "cancel", count_id)
+    store.shop.service("node", "count", "cancel", count_id)
     receive(store, alex, "IN-PO-3", BATH, 3)
     alex.tap("Damaged")
     store.sees(alex, "1 damaged", "one is taken for torn")

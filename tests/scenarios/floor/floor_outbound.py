@@ -5,7 +5,8 @@ import re
 from functools import partial
 
 from tests.support.checks import until
-from tests.support.handheld import ENTER, Shop
+from tests.support.handheld import ENTER
+from tests.support.launcher import Shop
 from tests.support.store_staff import Store, enter, visit
 
 TEA, JAM, BROOM, HOODIE = "OUT-TEA", "OUT-JAM", "OUT-BROOM", "OUT-HOODIE"
@@ -16,21 +17,21 @@ WAREHOUSE = ("Daventry", "Unit 4")
 
 def fill(shop: Shop) -> None:
     """Four items that only the store has. The hoodie has a size and a picture."""
-    picture = json.loads(shop.run("desk", "call", "ProductService/AddPicture", "--content", BLUE_PNG, "--output", "json"))["picture_id"]
+    picture = json.loads(shop.service("desk", "call", "ProductService/AddPicture", "--content", BLUE_PNG, "--output", "json"))["picture_id"]
     fields = {"": {"name": "Hoodie", "options": "Size", "pictures": picture}, HOODIE: {"option.Size": "L", "weight_grams": "500", "status": "active"}}
     edits = [{"item": item, "field": field, "value": value} for item, values in fields.items() for field, value in values.items()]
-    shop.run("desk", "call", "ProductService/SubmitProductChange", "--json", json.dumps({"products": [{"product_id": "out-hoodie", "edits": edits}]}))
-    until(lambda: HOODIE in shop.run("coordinator", "item", "list"))
+    shop.service("desk", "call", "ProductService/SubmitProductChange", "--json", json.dumps({"products": [{"product_id": "out-hoodie", "edits": edits}]}))
+    until(lambda: HOODIE in shop.service("coordinator", "item", "list"))
     items = shop.folder / "outbound.csv"
     items.write_text(f"item,description,weight_grams\n{TEA},Green tea,250\n{JAM},Plum jam,400\n{BROOM},Birch broom,900\n")
-    shop.run("coordinator", "item", "import", str(items))
+    shop.service("coordinator", "item", "import", str(items))
     for node in ("store-1", "dc-1"):
-        shop.run("coordinator", "node", "range", node, "--all", "--wait", "30")
+        shop.service("coordinator", "node", "range", node, "--all", "--wait", "30")
     for at, item in enumerate((TEA, JAM, BROOM, HOODIE), 1):
-        shop.run("node", "receive", "--line", f"{item}={OPENING_UNITS}@{OPENING_UNITS * COST_MINOR // 100}", "--currency", "GBP")
-        shop.run("node", "bins", "set", f"F-0{at}", "--walk-order", str(50 + at))
-        shop.run("node", "put-away", item, str(OPENING_UNITS), "--to", f"F-0{at}")
-    shop.run("desk", "customer", "set", "robin", "--name", "Robin Specimen")
+        shop.service("node", "receive", "--line", f"{item}={OPENING_UNITS}@{OPENING_UNITS * COST_MINOR // 100}", "--currency", "GBP")
+        shop.service("node", "bins", "set", f"F-0{at}", "--walk-order", str(50 + at))
+        shop.service("node", "put-away", item, str(OPENING_UNITS), "--to", f"F-0{at}")
+    shop.service("desk", "customer", "set", "robin", "--name", "Robin Specimen")
 
 
 def two_pickers(store: Store) -> None:
@@ -66,7 +67,7 @@ def missing(store: Store) -> None:
         return int(store.ask("coordinator", "atp", "get", JAM)["availability"][0]["available_to_fulfill"])
 
     def counts() -> set[str]:
-        return set(re.findall(r"c\d+-\d+", store.shop.run("node", "count", "list")))
+        return set(re.findall(r"c\d+-\d+", store.shop.service("node", "count", "list")))
 
     before = counts()
     store.order("OUT-2", {JAM: 2})
@@ -85,9 +86,9 @@ def missing(store: Store) -> None:
     # The jam was on another shelf.
     for count in counts() - before:
         for words in (("start", count), ("record", count, "1", str(OPENING_UNITS)), ("finish", count)):
-            store.shop.run("node", "count", *words)
+            store.shop.service("node", "count", *words)
     store.equal(lambda: store.total("OUT-2", "quantity"), 4, "after the count the order gets its jam")
-    store.shop.run("node", "ship", "--order", "OUT-2", "--carrier", "own")
+    store.shop.service("node", "ship", "--order", "OUT-2", "--carrier", "own")
 
 
 def cancelled(store: Store) -> None:
@@ -101,7 +102,7 @@ def cancelled(store: Store) -> None:
         if is_offline:
             store.wifi.cut()
         alex.scan(TEA)
-        store.shop.run("coordinator", "order", "cancel", order)
+        store.shop.service("coordinator", "order", "cancel", order)
         store.equal(partial(store.total, order, "cancelled"), 3, "the order is cancelled")
         store.wifi.there = True
         store.sees(alex, f"{order}: cancelled or moved Put back 2 × In F-01", "the picker is told unasked to put both back")
@@ -115,7 +116,7 @@ def cancelled(store: Store) -> None:
     store.sees(alex, "All picked", "another order is picked")
     alex.home()
     store.equal(lambda: store.total("OUT-5", "picked"), 2, "and waits at the table")
-    store.shop.run("coordinator", "order", "cancel", "OUT-5")
+    store.shop.service("coordinator", "order", "cancel", "OUT-5")
     until(lambda: store.total("OUT-5", "cancelled"))
     visit(store.morgan, "/refused")
     store.sees(store.morgan, "Put 2 back F-01 Green tea Order OUT-5", "its cancellation is a task for anybody")
@@ -130,7 +131,7 @@ def refused_parcel(store: Store) -> None:
     store.wifi.cut()
     alex.scan(TEA)
     store.sees(alex, "is saved", "the parcel waits on the handheld")
-    store.shop.run("coordinator", "order", "cancel", "OUT-10")
+    store.shop.service("coordinator", "order", "cancel", "OUT-10")
     until(lambda: store.total("OUT-10", "cancelled"))
     store.wifi.there = True
     alex.tap("Some saved work was not booked")
@@ -218,8 +219,8 @@ def transfers(store: Store) -> None:
     morgan.browser.ask("POST", "/back", {})
     store.equal(lambda: "Send request" in morgan.see(), False, "Back does not offer to send it again")
 
-    store.shop.run("coordinator", "transfer", "create", "T-OUT", "--from", "store-1", "--to", "dc-1", "--line", f"{TEA}=2")
-    store.shop.run("coordinator", "transfer", "release", "T-OUT")
+    store.shop.service("coordinator", "transfer", "create", "T-OUT", "--from", "store-1", "--to", "dc-1", "--line", f"{TEA}=2")
+    store.shop.service("coordinator", "transfer", "release", "T-OUT")
     until(lambda: store.total("transfer/T-OUT", "quantity"))
     visit(morgan, "/scan?code=T-OUT")
     store.sees(morgan, "Take 2", "a transfer's number opens its pick")
@@ -248,7 +249,7 @@ def batch(store: Store) -> None:
     store.sees(morgan, "Left out: orders that alex is picking", "a batch names the other picker")
     store.equal(lambda: [item in morgan.see() for item in (JAM, BROOM)], [False, True], "and leaves their order out")
     for order in ("OUT-8", "OUT-9"):
-        store.shop.run("coordinator", "order", "cancel", order)
+        store.shop.service("coordinator", "order", "cancel", order)
     store.sees(alex, "Cancelled", "a picker with empty hands learns of a cancellation too")
     morgan.home()
 

@@ -18,7 +18,8 @@ from pathlib import Path
 
 from tests.support.checks import check, until, verdict
 from tests.support.driver import Refused
-from tests.support.handheld import ENTER, Hand, Shop, Wifi
+from tests.support.handheld import ENTER, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.store_staff import sign_in
 
 # Units of each order.
@@ -46,21 +47,21 @@ class Kept:
     """One handheld, one shop, and an order for each case."""
 
     def __init__(self, program: str, folder: Path) -> None:
-        self.shop, self.folder = Shop(program, folder / "shop"), folder
+        self.shop, self.folder = Shop.started(program, folder / "shop"), folder
         self.wifi = Upgraded(*self.shop.floor)
         self.hand = Hand(f"{folder}/profile", self.wifi.address)
 
     def fill(self, names: list[str]) -> None:
         shop = self.shop
-        shop.run("node", "receive", "--line", f"TEA-500={MANY * len(names)}@9000", "--currency", "GBP", "--reference", "kept")
+        shop.service("node", "receive", "--line", f"TEA-500={MANY * len(names)}@9000", "--currency", "GBP", "--reference", "kept")
         lines = [{"item": "TEA-500", "quantity": MANY, "sales_minor": 500, "taxes": [{"jurisdiction": "GB", "regime": "vat", "rate_ppm": 200_000}]}]
         one = {"currency_code": "GBP", "ship_to": {"country_code": "GB", "postal_code": "LS1"}, "lines": lines}
         file = shop.folder / "kept.jsonl"
         file.write_text("\n".join(json.dumps({"order_id": f"KEPT-{name}"} | one) for name in names))
-        shop.run("coordinator", "order", "place-many", str(file))
-        shop.run("coordinator", "purchase", "create", "PO-KEPT", "--supplier", "S-1", "--node", "store-1", "--expected", datetime.date.today().isoformat(),
+        shop.service("coordinator", "order", "place-many", str(file))
+        shop.service("coordinator", "purchase", "create", "PO-KEPT", "--supplier", "S-1", "--node", "store-1", "--expected", datetime.date.today().isoformat(),
                  "--line", "TEA-500=3@7.50")
-        until(lambda: all(f"KEPT-{name}" in shop.run("node", "tasks", "--open") for name in names), 60)
+        until(lambda: all(f"KEPT-{name}" in shop.service("node", "tasks", "--open") for name in names), 60)
         until(lambda: sign_in(self.hand, shop.badges["alex"]), 120)
         self.that(bool(until(lambda: self.known(f"/pick?order=KEPT-{names[-1]}"), 60)), "the handheld knows its jobs")
 
@@ -97,7 +98,7 @@ class Kept:
         sent = self.hand.sees("Online", "#link", 60)
 
         def count() -> int:
-            tasks = json.loads(self.shop.run("node", "tasks", "--open", "--limit", "1000", "--output", "json"))
+            tasks = json.loads(self.shop.service("node", "tasks", "--open", "--limit", "1000", "--output", "json"))
             tasks = tasks if isinstance(tasks, list) else next(iter(tasks.values()))
             return sum(int(task.get("picked") or 0) for task in tasks if task["order_id"] == f"KEPT-{case}")
 
@@ -249,7 +250,7 @@ def main() -> int:
                 print(f"      {case}: {time.monotonic() - begun:.0f} s", flush=True)
             kept.hand.end()
         finally:
-            kept.shop.end()
+            kept.shop.stop()
     return verdict()
 
 

@@ -22,7 +22,8 @@ from pathlib import Path
 from tests.support.cashier import Cashier
 from tests.support.checks import until, verdict
 from tests.support.driver import Refused, page_options
-from tests.support.handheld import FloorChecks, Hand, Shop
+from tests.support.handheld import FloorChecks, Hand
+from tests.support.launcher import Shop
 
 KICK, CUT = b"\x1bp\x00", b"\x1dVB"
 COMMAND = re.compile(rb"\x1b@|\x1c\.|\x1b[ta!].|\x1d[hwH].|\x1dVB.|\x1dkI.\{B", re.DOTALL)
@@ -109,7 +110,7 @@ class Day:
         self.go("/printer")
         self.has("another service is no printer", self.post("/printer", f"drawer=till-1&address=127.0.0.1:{self.shop.floor[1]}"), "409 ", "9199")
         self.hand.type("[name=address]", self.printer.address)
-        self.has("a manager sets the printer", self.printed("Test and save"), "Sample Shop Ltd", "£ € ä")
+        self.has("a manager sets the printer", self.printed("Test and save"), "Example Retail Ltd", "£ € ä")
         self.checks.page("printer")
         self.sign_in("alex")
         self.has("an associate can't", self.post("/printer", "drawer=till-1&address="), "409 ")
@@ -155,7 +156,7 @@ class Day:
         self.checks.page("recent-sales")
         # The shop began with 4.20 of tax, and the drawer with 100.00.
         books = r"CashClearing.* 127.35\n(.|\n)*TaxPayable.* -10.42\n"
-        self.checks.that(until(lambda: re.search(books, self.shop.run("finance", "trial-balance"))), "the books have the same cash and tax")
+        self.checks.that(until(lambda: re.search(books, self.shop.service("finance", "trial-balance"))), "the books have the same cash and tax")
 
     def order(self) -> None:
         till = Cashier(self.hand)
@@ -194,7 +195,7 @@ class Day:
         self.checks.page("order-paid")
         self.has("a repeat shows the same receipt", self.post("/order/pay", form), "/receipt?sale=")
         self.has("a second till takes nothing", self.post("/order/pay", other_till), "was not taken")
-        self.checks.that(until(lambda: re.search("transfer/.*KETTLE", self.shop.run("node", "tasks", "--open", node="dc-1"))), "the warehouse sends it")
+        self.checks.that(until(lambda: re.search("transfer/.*KETTLE", self.shop.service("node-dc-1", "tasks", "--open"))), "the warehouse sends it")
 
     def delivery(self) -> None:
         self.go("/order?q=Noor")
@@ -226,7 +227,7 @@ class Day:
     def link_cut(self) -> None:
         rows = ("3 sales £53.55 1 refund -£9.00 1 void -£7.20 Total sales £37.35", "Gift cards sold £10.00 Payments for orders £34.80",
                 "Cash £52.15 Card £30.00 Total £82.15", "VAT 20% on £31.13 £6.22", "Manual discounts £0.45", "Till 1 £37.35", "alex £37.35")
-        silent = self.shop.services("desk") + self.shop.services("finance")
+        silent = self.shop.pids("desk") + self.shop.pids("finance")
         for process in silent:
             os.kill(process, signal.SIGSTOP)
         try:
@@ -238,18 +239,18 @@ class Day:
                 self.go(path)
                 self.shows(f"{path} says that the link is cut", "office can't be reached")
             self.has("a mail waits", self.post("/receipt/mail", f"sale={self.first}&address=late@example.com"), "queued")
-            self.shop.kill_node()
+            self.shop.kill("node-store-1")
         finally:
             for process in silent:
                 os.kill(process, signal.SIGCONT)
-        self.shop.start_node()
+        self.shop.revive("node-store-1")
         self.checks.that(len(until(lambda: self.mails("late@example.com"), 150)) == 1, "and goes out after a crash")
         files = [*self.shop.folder.glob("data/*/*.receipts*"), *self.shop.folder.glob("data/desk/*.sqlite*"), *self.shop.folder.glob("logs/*")]
         self.checks.that(until(lambda: files and not any(b"late@" in file.read_bytes() for file in files), 150), "its address is not kept")
 
     def unpaid_order(self) -> None:
         """An order holds lamps while it waits for its payment, and then leaves partly paid."""
-        run, till = self.shop.run, Cashier(self.hand)
+        run, till = self.shop.service, Cashier(self.hand)
         run("node", "receive", "--line", "LAMP=8@60.00", "--currency", "GBP")
         order = ["--id", "OWES-1", "--line", "LAMP=4@65.00", "--postal-code", "LS1", "--vat-percent", "20", "--hold", "payment"]
         until(lambda: re.search(r"LAMP.* [1-9]", run("coordinator", "atp", "totals", "LAMP")), 60)
@@ -269,7 +270,7 @@ class Day:
         self.has("its return names the debt, and is no exchange", till.text(), "£300.00 of this order is unpaid", "Refund", without="Exchange")
         self.checks.page("return-unpaid")
         self.has("nor on a stale page", self.post("/till/swaps", "order=OWES-1"), "take the payment first")
-        (desk,) = self.shop.services("desk")
+        (desk,) = self.shop.pids("desk")
         os.kill(desk, signal.SIGSTOP)
         try:
             self.has("nor while the office is away", self.post("/till/swaps", "order=OWES-1"), "may be unpaid")
@@ -277,12 +278,12 @@ class Day:
             os.kill(desk, signal.SIGCONT)
 
     def lost_journal(self) -> None:
-        self.shop.kill_node()
+        self.shop.kill("node-store-1")
         for file in self.shop.folder.glob("data/*/*.receipts*"):
             file.unlink()
-        config = Path(next(word for word in self.shop.command if word.endswith(".toml")))
+        config = self.shop.config("node-store-1")
         config.write_text(re.sub("office_printer.*", "", config.read_text()))
-        self.shop.start_node()
+        self.shop.revive("node-store-1")
         until(lambda: "Total sales" in self.go("/report"), 60)
         self.has("a lost journal is rebuilt from the facts", self.hand.see(), "Total sales £37.35", "Tenders Cash £52.15")
         self.has("with the series in use", self.post("/receipt/series", ""), '"series":3')
@@ -294,8 +295,8 @@ class Day:
 def main() -> int:
     arguments = page_options(__doc__, "stockmesh-sim").parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-receipts-", ignore_cleanup_errors=True) as folder, contextlib.ExitStack() as ends:
-        shop = Shop(arguments.program, Path(folder) / "shop")
-        ends.callback(shop.end)
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
+        ends.callback(shop.stop)
         hand = Hand(f"{folder}/profile", f"http://{shop.floor[0]}:{shop.floor[1]}")
         ends.callback(hand.end)
         day = Day(shop, hand, FloorChecks(hand.browser, arguments.shots, arguments.axe))

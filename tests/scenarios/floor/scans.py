@@ -33,7 +33,8 @@ from pathlib import Path
 
 from tests.support.checks import check, until, verdict
 from tests.support.driver import ELEMENT, Refused, ended
-from tests.support.handheld import ENTER, Hand, Shop, Wifi
+from tests.support.handheld import ENTER, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.store_staff import sign_in
 
 SHIFT_S, WEEKEND_S = 8 * 3600, 60 * 3600
@@ -203,7 +204,7 @@ class Day:
 
     def __init__(self, arguments: argparse.Namespace, folder: Path) -> None:
         self.chance, self.book, self.clock = random.Random(arguments.seed), Book(), Clock(folder)
-        self.shop = Shop(arguments.program, folder / "shop", self.clock.environment)
+        self.shop = Shop.started(arguments.program, folder / "shop", environment=self.clock.environment)
         self.silent, self.accidents, self.tasks = [], collections.Counter(), collections.Counter()
         # Until this work is done the handheld stays out of reach.
         self.apart = self.calm = False
@@ -245,23 +246,23 @@ class Day:
             with (folder / name).open("w", newline="") as file:
                 csv.writer(file).writerows(rows)
             return str(folder / name)
-        shop.run("node", "drawer", "open", "till-1", "100.00", "--currency", "GBP")
+        shop.service("node", "drawer", "open", "till-1", "100.00", "--currency", "GBP")
         goods = GOODS + MOVED + COUNTED
-        shop.run("coordinator", "item", "create", "--file", table("items.csv", [("item", "description", "weight_grams"), *((item, f"Ware {item}", 300) for item in goods)]))
-        shop.run("coordinator", "node", "range", "store-1", *goods, "--wait", "30")
+        shop.service("coordinator", "item", "create", "--file", table("items.csv", [("item", "description", "weight_grams"), *((item, f"Ware {item}", 300) for item in goods)]))
+        shop.service("coordinator", "node", "range", "store-1", *goods, "--wait", "30")
         counted = {item: units for kind, item, units in (one for one in self.work if one[0] == "count")}
         stock = {item: 900 for item in GOODS + COUNTER} | {item: 300 for item in MOVED} | {item: counted.get(item, 5) for item in COUNTED}
         for at, place in enumerate(["SPARE", *sorted(stock)], 1):
-            shop.run("node", "bins", "set", f"B-{place}", "--walk-order", str(at))
+            shop.service("node", "bins", "set", f"B-{place}", "--walk-order", str(at))
         rows = [("item", "quantity", "cost", "bin"), *((item, n, n, f"B-{item}") for item, n in stock.items())]
-        shop.run("node", "import-stock", table("stock.csv", rows), "--currency", "GBP", "--name", "day", "--add")
+        shop.service("node", "import-stock", table("stock.csv", rows), "--currency", "GBP", "--name", "day", "--add")
         for row in self.held():
             self.book.units[row[0], row[1]] = row[2]
         today = (datetime.datetime.now() + datetime.timedelta(seconds=self.clock.ahead)).date().isoformat()
         purchases = [(name, "S-1", "store-1", today, item, n, n) for kind, name, *rest in self.work if kind == "delivery" for item, n in rest[0].items()]
-        shop.run("coordinator", "purchase", "import", table("purchases.csv", [("purchase_order", "supplier", "node", "expected_date", "item", "units", "cost"), *purchases]))
+        shop.service("coordinator", "purchase", "import", table("purchases.csv", [("purchase_order", "supplier", "node", "expected_date", "item", "units", "cost"), *purchases]))
         for kind, item, _ in (one for one in self.work if one[0] == "count"):
-            shop.run("node", "count", "request", "--bin", f"B-{item}", "--reference", item)
+            shop.service("node", "count", "request", "--bin", f"B-{item}", "--reference", item)
         tax = [{"jurisdiction": "GB", "regime": "vat", "rate_ppm": 200_000}]
         orders = [
             {
@@ -271,17 +272,17 @@ class Day:
             for kind, name, *rest in self.work if kind == "order"
         ]
         (folder / "orders.jsonl").write_text("\n".join(json.dumps(order) for order in orders))
-        shop.run("coordinator", "order", "place-many", str(folder / "orders.jsonl"))
-        there = lambda: all(order["order_id"] in tasks for tasks in [shop.run("node", "tasks", "--open")] for order in orders)
+        shop.service("coordinator", "order", "place-many", str(folder / "orders.jsonl"))
+        there = lambda: all(order["order_id"] in tasks for tasks in [shop.service("node", "tasks", "--open")] for order in orders)
         if not until(there, 60):
             sys.exit("the store does not hear of its orders")
-        counts = json.loads(shop.run("node", "count", "list", "--output", "json"))
+        counts = json.loads(shop.service("node", "count", "list", "--output", "json"))
         counts = counts if isinstance(counts, list) else next(iter(counts.values()))
         self.counts = {count["reference"]: count["count_id"] for count in counts}
 
     def held(self) -> list[tuple[str, str, int]]:
         """Goods at the store: item, bin, units; damaged ones in the bin 'damaged'."""
-        rows = json.loads(self.shop.run("node", "holdings", "--output", "json"))
+        rows = json.loads(self.shop.service("node", "holdings", "--output", "json"))
         rows = rows if isinstance(rows, list) else next(iter(rows.values()))
         found = collections.Counter()
         for row in rows:
@@ -309,12 +310,12 @@ class Day:
             wifi.deaf = True
         elif draw < 0.20:
             self.accidents["node killed"] += 1
-            self.shop.kill_node()
+            self.shop.kill("node-store-1")
             time.sleep(chance.random())
-            self.shop.start_node()
+            self.shop.revive("node-store-1")
         elif draw < 0.23 and not self.silent:
             self.accidents["link cut"] += 1
-            self.silent = self.shop.services("coordinator")
+            self.silent = self.shop.pids("coordinator")
             for one in self.silent:
                 os.kill(one, signal.SIGSTOP)
         elif draw < 0.24:
@@ -360,10 +361,10 @@ class Day:
         self.speak()
         time.sleep(2)  # until every process has the new time
         if fate == "cancelled":
-            self.shop.run("coordinator", "order", "cancel", name)
+            self.shop.service("coordinator", "order", "cancel", name)
         else:
-            self.shop.run("node", "ship", "--order", name, "--carrier", "own")
-        if not until(lambda: name not in self.shop.run("node", "tasks", "--open")):
+            self.shop.service("node", "ship", "--order", name, "--carrier", "own")
+        if not until(lambda: name not in self.shop.service("node", "tasks", "--open")):
             raise RuntimeError(f"order {name} is still open")
         self.met.add(name)
 
@@ -566,7 +567,7 @@ class Day:
         wanted = self.book.there()
         apart = {key: (there.get(key, 0), wanted.get(key, 0)) for key in there | wanted if there.get(key, 0) != wanted.get(key, 0)}
         self.that(not apart, f"{sum(there.values())} units lie where the book has them" + (f", but not (there, in the book): {apart}" if apart else ""))
-        tasks = self.shop.run("node", "tasks", "--open")
+        tasks = self.shop.service("node", "tasks", "--open")
         left = [one[1] for one in self.work if one[0] == "order" and one[1] in tasks]
         self.that(not left, "every order has left" + (f", but not {left}" if left else ""))
 
@@ -588,7 +589,7 @@ def main() -> int:
             day.person.end()
         finally:
             day.speak()
-            day.shop.end()
+            day.shop.stop()
     hours = f"{SHIFT_S // 3600} hours and a weekend on every clock" if day.clock.is_there else "no simulated hours: there is no libfaketime"
     accidents = ", ".join(f"{n} × {name}" for name, n in {**day.accidents, "browser killed": day.person.deaths, "answer lost": day.wifi.lost}.items())
     print(f"{day.person.scans} scans for {len(day.work)} pieces of work in {took:.0f} s; {hours}; {accidents}; seed {arguments.seed}")

@@ -16,7 +16,8 @@ from pathlib import Path
 from tests.scenarios.floor import floor_inbound, floor_outbound, till_day
 from tests.support.checks import until, verdict
 from tests.support.driver import Refused, page_options
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
+from tests.support.handheld import FloorChecks, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.store_staff import Store, sign_in
 
 AREAS = {"outbound": floor_outbound, "inbound": floor_inbound, "till": till_day}
@@ -44,8 +45,8 @@ def main() -> int:
     parser.add_argument("--short", action="store_true", help="only a few scenes of each area")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-day-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
-        shop = Shop(arguments.program, Path(folder) / "shop")
-        ends.callback(shop.end)
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
+        ends.callback(shop.stop)
         for area in arguments.only:
             AREAS[area].fill(shop)
 

@@ -22,7 +22,8 @@ from tests.support.cashier import TABLET, Cashier
 from tests.support.checks import eventually, until, verdict
 from tests.support.driver import page_options
 from tests.support.handheld import FloorChecks, Hand, Wifi
-from tests.support.sample_business import Office, Shop
+from tests.support.launcher import Shop
+from tests.support.sample_business import Office
 from tests.support.store_staff import sign_in
 
 TEE, LARGER, BUNDLE, HAT, SCARF = "TEE-NAVY-M", "TEE-NAVY-L", "SET-WINTER", "HAT-NAVY", "SCARF-NAVY"
@@ -336,8 +337,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="stockmesh-tills-", ignore_cleanup_errors=True) as root, ExitStack() as ends:
         program, folder, stripe = Path(arguments.program).resolve(), Path(root) / "shop", Relay(Double())
         stripe.connect(folder)
-        ends.enter_context(Shop(program, folder, store="", item="", price="").up("--sample"))
-        shop = Shop.of_sample(program, folder)
+        shop = Shop(program, folder)
+        ends.enter_context(shop.up("--sample"))
         owner, badges, opening = Person.owner(shop), {}, balances(shop)
         for name, role in {"mo": "store-manager@york", "ann": "store-manager@york", "ben": "associate@york", "cem": "associate@york", "dee": "store-manager@bath"}.items():
             owner.call("PeopleService/AddAccount", {"name": name, "roles": [role], "without_password": True})

@@ -5,7 +5,8 @@ import re
 
 from tests.support.checks import until
 from tests.support.cashier import Cashier
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
+from tests.support.handheld import FloorChecks, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.paper import text_of
 
 
@@ -84,8 +85,8 @@ def prices(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     till.tap("Exact")
     checks.that(hand.sees("Sold", ".plate") and "£20.00" in plate(hand), f"then it is sold: {hand.see('body')!r}")
     hand.count("sell a lamp below its price", 1)
-    told = until(lambda: "morgan" in (said := shop.run("desk", "price", "overrides")) and said, 60)
-    checks.that(bool(told), f"the office sees the reason and both people: {told or shop.run('desk', 'price', 'overrides')!r}")
+    told = until(lambda: "morgan" in (said := shop.service("desk", "price", "overrides")) and said, 60)
+    checks.that(bool(told), f"the office sees the reason and both people: {told or shop.service('desk', 'price', 'overrides')!r}")
 
 
 def known(hand: Hand, code: str, title: str) -> bool:
@@ -108,10 +109,10 @@ def terminal(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     till.fill(price="7.13", why="Damaged")
     till.tap("Apply")
     checks.that(hand.sees("£7.13", ".plate"), f"a price is typed: {plate(hand)!r}")
-    before = shop.run("node", "stock", "--item", "TOWEL")
+    before = shop.service("node", "stock", "--item", "TOWEL")
     till.tap("Card", "Charge card")
     checks.that(hand.sees("card", "#said.stop"), f"a card that is refused is told in words: {hand.see('#said')!r}")
-    checks.that(shop.run("node", "stock", "--item", "TOWEL") == before, "and nothing is sold")
+    checks.that(shop.service("node", "stock", "--item", "TOWEL") == before, "and nothing is sold")
     checks.page("card-refused")
     till.tap("Back", "Cash", "Exact")
     checks.that(hand.sees("Sold", ".plate"), f"the customer pays in cash: {hand.see('body')!r}")
@@ -134,10 +135,10 @@ def back(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     till.tap("Refund")
     checks.that(hand.sees("original payment", ".plate") and "£6.00" in plate(hand), f"it goes back as it was paid: {hand.see('body')!r}")
     checks.page("return-receipt")
-    checks.that("6.00" in shop.run("coordinator", "refund", "get", "DAY-1"), "the coordinator has committed it")
+    checks.that("6.00" in shop.service("coordinator", "refund", "get", "DAY-1"), "the coordinator has committed it")
     hand.count("take back an item of an order", 1)
 
-    shop.run("coordinator", "return-authorisation", "create", "R-TEA", "DAY-4", "--line", "1=1")
+    shop.service("coordinator", "return-authorisation", "create", "R-TEA", "DAY-4", "--line", "1=1")
     hand.home()
     checks.that(known(hand, "R-TEA", "Return R-TEA"), f"the number of an announced return opens it: {hand.see('body')!r}")
     hand.scan("TEA-500")
@@ -196,7 +197,7 @@ def closing(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     checks.that(hand.sees("Signed by morgan"), f"a second person signs it: {hand.see('body')!r}")
     checks.page("drawer-signed")
     hand.count("count a drawer", 0)
-    booked = until(lambda: re.findall(r".*TillDifferences.*", shop.run("finance", "trial-balance")), 60)
+    booked = until(lambda: re.findall(r".*TillDifferences.*", shop.service("finance", "trial-balance")), 60)
     checks.that(bool(booked) and "7.20" in booked[0], f"the books have it once: {booked!r}")
 
 

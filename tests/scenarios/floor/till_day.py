@@ -9,7 +9,8 @@ from urllib.parse import urlencode
 
 from tests.support.cashier import TABLET, Cashier
 from tests.support.checks import until
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
+from tests.support.handheld import FloorChecks, Hand, Wifi
+from tests.support.launcher import Shop
 from tests.support.store_staff import sign_in
 
 # Name, and price with tax.
@@ -28,7 +29,7 @@ ACCOUNTS = {"cash": ("Assets:CashClearing", 1), "card": ("Assets:CardClearing", 
 
 
 def call(shop: Shop, kind: str, method: str, **request: object) -> Any:
-    return json.loads(shop.run(kind, "call", method, "--json", json.dumps(request), "--output", "json"))
+    return json.loads(shop.service(kind, "call", method, "--json", json.dumps(request), "--output", "json"))
 
 
 def fill(shop: Shop) -> None:
@@ -39,13 +40,13 @@ def fill(shop: Shop) -> None:
     # Only a price with a past has a lowest price of 30 days.
     priced = [f"{sku},{price},20,yes,2026-01-01" for sku, (_, price) in GOODS.items() if price]
     prices.write_text("\n".join(["item,price,tax_percent,tax_included,from", *priced]))
-    shop.run("coordinator", "item", "import", str(items))
-    shop.run("coordinator", "node", "range", "store-1", "--all", "--wait", "30")
+    shop.service("coordinator", "item", "import", str(items))
+    shop.service("coordinator", "node", "range", "store-1", "--all", "--wait", "30")
     for sku in GOODS:
         serials = [f"--serial=SN-{n}" for n in range(OPENING_UNITS) if sku == "RADIO"]
-        shop.run("node", "receive", "--line", f"{sku}={OPENING_UNITS}@0.50/each", "--currency", "GBP", *serials)
+        shop.service("node", "receive", "--line", f"{sku}={OPENING_UNITS}@0.50/each", "--currency", "GBP", *serials)
     diary = until(lambda: call(shop, "desk", "ProductService/ListProducts", query="DIARY").get("products"), 60)[0]["product_id"]
-    shop.run("desk", "price", "import", str(prices), "--currency", "GBP", "--book", "--reason", "new range")
+    shop.service("desk", "price", "import", str(prices), "--currency", "GBP", "--book", "--reason", "new range")
     ending = {"product_id": diary, "edits": [{"item": "DIARY", "field": "status", "value": "ended"}]}
     call(shop, "desk", "ProductService/SubmitProductChange", reason="last year's", products=[ending])
     for code, rule in PROMOTIONS:
@@ -356,7 +357,7 @@ def without_wifi(day: Day) -> None:
     day.wifi.deaf = True
     till.pay_cash()
     day.wifi.cut()
-    day.shop.run("desk", "price", "set", "SOAP", "4.95", "--reason", "dearer")
+    day.shop.service("desk", "price", "set", "SOAP", "4.95", "--reason", "dearer")
     till.scan("SOAP", "SCARF")
     till.open()
     till.fill(code="beeswax")
@@ -407,7 +408,7 @@ def closing(day: Day) -> None:
     till, expected = day.till, day.expected
 
     def stock() -> dict[str, int]:
-        levels = json.loads(day.shop.run("node", "stock", "--output", "json"))["levels"]
+        levels = json.loads(day.shop.service("node", "stock", "--output", "json"))["levels"]
         return {level["stock_key"]: level["on_hand"] for level in levels if level["stock_key"] in GOODS}
 
     day.equal(stock, {sku: OPENING_UNITS - expected[sku] for sku in GOODS}, "the stock is right")

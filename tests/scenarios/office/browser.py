@@ -22,7 +22,7 @@ from pathlib import Path
 
 from tests.support.checks import until, verdict
 from tests.support.driver import WIDE, Browser, Checks, Keyboard, Refused, page_options
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 
 PASSWORD = "one of the long passwords"
 PEOPLE = {
@@ -39,12 +39,12 @@ ITEMS = ("MUG-BLUE", "KETTLE-STEEL", "TOWEL")
 def hire(shop: Shop) -> None:
     """Accounts for people of every role."""
     for name, roles in PEOPLE.items():
-        shop.run("desk", "account", "add", name, *[word for role in roles for word in ("--role", role)], typed=PASSWORD)
+        shop.service("desk", "account", "add", name, *[word for role in roles for word in ("--role", role)], typed=PASSWORD)
 
 
 def sign_in(browser: Browser, shop: Shop, name: str) -> None:
     browser.size(WIDE)
-    browser.go(shop.door["address"] + "sign-in")
+    browser.go(shop.address + "sign-in")
     browser.type("#name", name)
     browser.type("#password", PASSWORD)
     browser.click("button.main")
@@ -52,15 +52,14 @@ def sign_in(browser: Browser, shop: Shop, name: str) -> None:
 
 def answer_the_phone(browser: Browser, checks: Checks, shop: Shop) -> None:
     """The way of a person who answers a customer's call."""
-    door = shop.door
     browser.size(WIDE)
-    browser.go(door["address"])
+    browser.go(shop.address)
     checks.page("sign-in")
-    browser.type("#name", door["name"])
+    browser.type("#name", shop.name)
     browser.type("#password", "not the password")
     browser.click("button.main")
     checks.that("don't belong together" in browser.text("[role=alert]"), "a wrong password is refused in words")
-    browser.type("#password", door["password"])
+    browser.type("#password", shop.password)
     browser.click("button.main")
     browser.press("Orders")
     checks.page("orders")
@@ -110,7 +109,7 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     sign_in(browser, shop, "dana")
     bar = browser.text("nav.side")
     checks.that("Orders" in bar and "Close" not in bar and "Site" not in bar, f"customer service sees its own pages: {bar!r}")
-    order = shop.door["address"] + "orders/SHOP-1002"
+    order = shop.address + "orders/SHOP-1002"
     browser.go(order)
     browser.press("Cancel items")
     for line in (1, 3):
@@ -135,7 +134,7 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
         )
     checks.that(browser.text("main").count("−£34.80") == 2, "a form that is sent twice refunds once: cancelled, and refunded")
 
-    browser.go(shop.door["address"] + "orders/SHOP-1001")
+    browser.go(shop.address + "orders/SHOP-1001")
     browser.press("Refund without return")
     browser.type("[name=amount]", "two")
     browser.press("Review")
@@ -151,7 +150,7 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Mark £2.00 as refunded")
     checks.until("a person's word settles it", lambda: "all settled" in browser.text("main"))
 
-    browser.go(shop.door["address"] + "orders/SHOP-1004")
+    browser.go(shop.address + "orders/SHOP-1004")
     browser.press("Hold order")
     browser.press("Review")
     browser.press("Hold order")
@@ -163,7 +162,7 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
 def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Customer service adds goods and sends goods again; a controller approves a refund that is beyond its limit."""
     sign_in(browser, shop, "dana")
-    browser.go(shop.door["address"] + "orders/SHOP-1003")
+    browser.go(shop.address + "orders/SHOP-1003")
     browser.press("Change address")
     browser.type("details[open] [name=street]", "9 New Street")
     browser.press("Review")
@@ -185,7 +184,7 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.until("the order has them", lambda: "Mug" in browser.text("main"))
     checks.until("and waits for their payment", lambda: "awaiting payment" in browser.text("main"))
 
-    browser.go(shop.door["address"] + "orders/SHOP-1001")
+    browser.go(shop.address + "orders/SHOP-1001")
     browser.press("Exchange or replace")
     browser.click("[name=keeps]")
     checks.page("order-exchange")
@@ -198,10 +197,10 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     line = {"item": "PLATE-26", "quantity": 1, "sales_minor": 100_000, "taxes": [{"jurisdiction": "GB", "regime": "vat", "rate_ppm": 200_000}]}
     dear = {"order_id": "DEAR-1", "currency_code": "GBP", "ship_to": {"country_code": "GB", "postal_code": "LS1"}, "lines": [line]}
     (shop.folder / "dear.jsonl").write_text(json.dumps(dear))
-    shop.run("coordinator", "order", "place-many", str(shop.folder / "dear.jsonl"))
-    node = until(lambda: next((node for node in ("dc-1", "store-1") if "DEAR-1" in shop.run("node", "tasks", "--open", node=node)), None))
-    shop.run("node", "ship", "--order", "DEAR-1", "--carrier", "own", node=node)
-    browser.go(shop.door["address"] + "orders/DEAR-1")
+    shop.service("coordinator", "order", "place-many", str(shop.folder / "dear.jsonl"))
+    node = until(lambda: next((node for node in ("dc-1", "store-1") if "DEAR-1" in shop.service(f"node-{node}", "tasks", "--open")), None))
+    shop.service(f"node-{node}", "ship", "--order", "DEAR-1", "--carrier", "own")
+    browser.go(shop.address + "orders/DEAR-1")
     checks.until("money can go back once the goods have left", lambda: "Refund without return" in browser.text("main"))
     browser.press("Refund without return")
     browser.type("[name=amount]", "1100.00")
@@ -209,7 +208,7 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Refund £1,100.00")
     checks.that("second person" in browser.text("[role=status]"), "a refund beyond the limit waits")
     sign_in(browser, shop, "cora")
-    browser.go(shop.door["address"] + "today")
+    browser.go(shop.address + "today")
     checks.until("a controller finds it", lambda: "Refund of order DEAR-1" in browser.text("main"))
     browser.press("Refund of order DEAR-1")
     checks.that("keeps the goods" in browser.text("main") and "dana" in browser.text("main"), "with its goods, and its first person")
@@ -221,16 +220,16 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
 def undo_an_exchange(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Goods that were paid in cash are exchanged, and the customer wants the money after all."""
     price = ["--tax-included", "--vat-percent", "20", "--currency", "GBP", "--country", "GB"]
-    shop.run("coordinator", "order", "place", "--id", "SWAP-1", "--line", "TOWEL=1@7.20", *price)
-    shop.run("desk", "payment", "add", "cash-1", "SWAP-1", "7.20", "--kind", "cash", "--site", "store-1")
-    node = until(lambda: next((node for node in ("dc-1", "store-1") if "SWAP-1" in shop.run("node", "tasks", "--open", node=node)), None))
-    shop.run("node", "ship", "--order", "SWAP-1", "--carrier", "own", node=node)
+    shop.service("coordinator", "order", "place", "--id", "SWAP-1", "--line", "TOWEL=1@7.20", *price)
+    shop.service("desk", "payment", "add", "cash-1", "SWAP-1", "7.20", "--kind", "cash", "--site", "store-1")
+    node = until(lambda: next((node for node in ("dc-1", "store-1") if "SWAP-1" in shop.service(f"node-{node}", "tasks", "--open")), None))
+    shop.service(f"node-{node}", "ship", "--order", "SWAP-1", "--carrier", "own")
     sign_in(browser, shop, "dana")
-    browser.go(shop.door["address"] + "orders/SWAP-1")
+    browser.go(shop.address + "orders/SWAP-1")
     checks.until("goods that left can be exchanged", lambda: "Exchange or replace" in browser.text("main"))
-    shop.run("desk", "order", "exchange", "SWAP-1", "1", "1", "TOWEL")
-    shop.run("coordinator", "order", "cancel", "SWAP-1-x1")
-    browser.go(shop.door["address"] + "orders/SWAP-1-x1")
+    shop.service("desk", "order", "exchange", "SWAP-1", "1", "1", "TOWEL")
+    shop.service("coordinator", "order", "cancel", "SWAP-1-x1")
+    browser.go(shop.address + "orders/SWAP-1-x1")
     checks.until("the cancelled goods can be refunded", lambda: "Refund cancelled items" in browser.text("main"))
     said = browser.text("main")
     checks.that("Goods of order SWAP-1" in said and "have not come back" in said, "the page says what paid, and that the old goods are out")
@@ -249,14 +248,14 @@ def undo_an_exchange(browser: Browser, checks: Checks, shop: Shop) -> None:
 def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     """A manager works off what waits; every case in one step."""
     # Two units of tea are promised, and all others were lost: nobody can replace them.
-    tasks = json.loads(shop.run("node", "tasks", "--open", "--output", "json"))["tasks"]
+    tasks = json.loads(shop.service("node", "tasks", "--open", "--output", "json"))["tasks"]
     tea = next(task for task in tasks if "TEA-500" in json.dumps(task["stock_key"]))
-    shop.run("node", "adjust", "TEA-500", "-38", "--reason", "loss")
-    shop.run("node", "work", "short", tea["allocation"], "--reason", "nothing-there")
-    shop.run("coordinator", "order", "hold", "SHOP-1004", "--reason", "review")
+    shop.service("node", "adjust", "TEA-500", "-38", "--reason", "loss")
+    shop.service("node", "work", "short", tea["allocation"], "--reason", "nothing-there")
+    shop.service("coordinator", "order", "hold", "SHOP-1004", "--reason", "review")
     sign_in(browser, shop, "mona")
     checks.that(browser.here().endswith("/overview"), "a manager begins with the overview")
-    browser.go(shop.door["address"] + "today")
+    browser.go(shop.address + "today")
     checks.until("a missed pick is a case", lambda: "Short pick" in browser.text("main"))
     page = browser.text("main")
     checks.that("SHOP-1004 is on hold for review" in page, "so is the order on hold")
@@ -272,23 +271,23 @@ def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.page("today-after")
 
     # Two towels are missing on their shelf. Whoever counted them does not book it.
-    shop.run("node", "count", "request", "--item", "TOWEL", "--reference", "Towels")
-    count = json.loads(shop.run("node", "count", "list", "--output", "json"))["counts"][0]
+    shop.service("node", "count", "request", "--item", "TOWEL", "--reference", "Towels")
+    count = json.loads(shop.service("node", "count", "list", "--output", "json"))["counts"][0]
     number = count["count_id"]
-    shop.run("node", "count", "start", number)
-    shop.run("node", "count", "record", number, "1", "28")
-    shop.run("node", "count", "finish", number)
+    shop.service("node", "count", "start", number)
+    shop.service("node", "count", "record", number, "1", "28")
+    shop.service("node", "count", "finish", number)
     checks.until("a count that differs waits for approval", lambda: "A count at Leeds differs" in browser.text("main"))
     browser.press("A count at Leeds differs")
     checks.that("TOWEL counted 28, on record 30" in browser.text("main"), "the manager reads which goods differ")
     checks.page("today-count")
     browser.press("Approve count")
     checks.that("Sent to Leeds" in browser.text("[role=status]"), "one press books it")
-    checks.that(bool(until(lambda: number not in shop.run("node", "count", "list"))), "the site carries it out")
+    checks.that(bool(until(lambda: number not in shop.service("node", "count", "list"))), "the site carries it out")
 
     # The tea that is not there is customer service's to tell.
     sign_in(browser, shop, "dana")
-    browser.go(shop.door["address"] + "today")
+    browser.go(shop.address + "today")
     checks.until("customer service sees the broken promise", lambda: "Promised stock is missing" in browser.text("main"))
     checks.page("today-service")
 
@@ -296,10 +295,10 @@ def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
 def plan_the_stock(browser: Browser, checks: Checks, shop: Shop) -> None:
     """A planner lets one transfer go and another one not, and sees what orders wait for."""
     for name, goods in (("T-MUGS", "MUG-BLUE=6"), ("T-PLATES", "PLATE-26=4")):
-        shop.run("coordinator", "transfer", "create", name, "--from", "dc-1", "--to", "store-1", "--line", goods)
+        shop.service("coordinator", "transfer", "create", name, "--from", "dc-1", "--to", "store-1", "--line", goods)
     sign_in(browser, shop, "pete")
     checks.that(browser.here().endswith("/overview"), "a planner begins with the overview")
-    browser.go(shop.door["address"] + "today")
+    browser.go(shop.address + "today")
     checks.until("two transfers wait to go", lambda: "2 transfers to release" in browser.text("main"))
     checks.that("Nothing waits" not in browser.text("h1"), f"the heading says so: {browser.text('h1')!r}")
     checks.that("Backordered items" in browser.text("main"), "so do orders, for goods that nobody has")
@@ -309,7 +308,7 @@ def plan_the_stock(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.click("[value=T-PLATES]")
     browser.press("Release selected")
     checks.that("1 transfer released" in browser.text("[role=status]"), "the one that is ticked goes")
-    there = until(lambda: "T-MUGS" in shop.run("node", "tasks", "--open", node="dc-1"))
+    there = until(lambda: "T-MUGS" in shop.service("node-dc-1", "tasks", "--open"))
     checks.that(bool(there), "its source has the work")
     checks.page("today-released")
     browser.press("1 transfer to release")
@@ -326,13 +325,13 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
     books = ["--entity", "retail", "--currency", "GBP"]
     payout, bank = shop.folder / "payout.csv", shop.folder / "bank.csv"
     payout.write_text("kind,order,amount,fee\nsale,SHOP-1001,25.20,0.55\n")
-    shop.run("finance", "payouts", "receive", "--id", "ST-77", "--provider", "Stripe", *books, "--date", day, "--file", str(payout), "--total", "24.65")
+    shop.service("finance", "payouts", "receive", "--id", "ST-77", "--provider", "Stripe", *books, "--date", day, "--file", str(payout), "--total", "24.65")
     bank.write_text(f"date,amount,reference,text\n{day},24.65,,STRIPE PAYMENTS UK\n{day},-9.90,,ACCOUNT FEE\n")
-    shop.run("finance", "bank", "receive", "--id", "B-1", *books, "--from", day, "--to", day, "--opening", "0", "--closing", "14.75", "--file", str(bank))
+    shop.service("finance", "bank", "receive", "--id", "B-1", *books, "--from", day, "--to", day, "--opening", "0", "--closing", "14.75", "--file", str(bank))
     lines = ["--line", "Expenses:Rent=1200.00", "--line", "Liabilities:Accruals=-1200.00"]
-    shop.run("finance", "journals", "prepare", "--id", "RENT-1", *books, "--date", day, "--reason", "Rent of the month", *lines)
+    shop.service("finance", "journals", "prepare", "--id", "RENT-1", *books, "--date", day, "--reason", "Rent of the month", *lines)
     sign_in(browser, shop, "cora")
-    month = f"{shop.door['address']}books?entity=retail&period={day[:7]}"
+    month = f"{shop.address}books?entity=retail&period={day[:7]}"
     browser.go(month)
     checks.that("checks fail" in browser.text(".head"), f"the month says how it stands: {browser.text('.head')!r}")
     browser.go(month + "&check=BANK")
@@ -349,12 +348,12 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.go(month + "&check=JOURNALS")
     browser.press("Review journals and vouchers")
     checks.that("Rent of the month" in browser.text("main"), "a check leads to the page that settles it")
-    browser.go(f"{shop.door['address']}journal/manual?id=RENT-1")
+    browser.go(f"{shop.address}journal/manual?id=RENT-1")
     checks.page("books-journals")
     checks.that("Approve £1,200.00" in browser.focus(), "the journal's approval has the focus")
     browser.enter()
     checks.until("Enter approves it", lambda: "Approved" in browser.text("[role=status]"), 3)
-    browser.go(f"{shop.door['address']}books/accounts?entity=retail&period={day[:7]}")
+    browser.go(f"{shop.address}books/accounts?entity=retail&period={day[:7]}")
     debit, credit = re.findall(r"£[\d,.]+", browser.text("tfoot tr"))
     checks.that(debit == credit, f"debits and credits are alike: {debit}")
     checks.page("books-accounts")
@@ -368,14 +367,14 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
 def look_at_a_site(browser: Browser, checks: Checks, shop: Shop) -> None:
     """A store's manager sees the figures of that store, and of no other."""
     sign_in(browser, shop, "sam")
-    browser.go(shop.door["address"] + "sites")
+    browser.go(shop.address + "sites")
     checks.until("figures stand beside their definition", lambda: "units that were not at their place" in browser.text("main"))
     page = browser.text("main")
     checks.that("Leeds" in page and "Daventry" not in page, "a manager sees their own site")
     checks.page("sites")
-    browser.go(shop.door["address"] + "sites?site=dc-1")
+    browser.go(shop.address + "sites?site=dc-1")
     checks.that("counts at Leeds only" in browser.text("h1"), "another site is refused in words")
-    browser.go(shop.door["address"] + "books")
+    browser.go(shop.address + "books")
     checks.that("Close" not in browser.text("nav.side") and "takes one of the roles" in browser.text("main"), "the books are not theirs")
 
 
@@ -387,11 +386,11 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
         "api": ("api", "JSON over HTTP"), "api-method": ("api/OrderService/GetOrder", "OrderService/GetOrder"),
     }
     for name, (path, heading) in pages.items():
-        browser.go(shop.door["address"] + path)
+        browser.go(shop.address + path)
         checks.that(browser.text("h1").startswith(heading), f"{name} opens: {browser.text('h1')!r}")
         checks.page(name)
 
-    browser.go(shop.door["address"] + "messages")
+    browser.go(shop.address + "messages")
     browser.click("main .rows a")
     browser.type("[name=subject]", "Thank you <b>")
     browser.press("Preview")
@@ -405,7 +404,7 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
         found = (re.search(r"/(my/[\w-]+)", mail) for mail in mails if "SHOP-1001" in mail)
         return next((one[1] for one in found if one), None)
 
-    browser.go(f"{shop.door['address']}{until(link)}")
+    browser.go(f"{shop.address}{until(link)}")
     checks.that("SHOP-1001" in browser.text("main"), "the link in a customer's mail opens their order")
     checks.page("customer")
     browser.go(browser.here() + "/return")
@@ -421,7 +420,7 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
 def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Two prices change in one form and more by file; the list shows, filters, sorts and exports them."""
     sign_in(browser, shop, "cora")
-    browser.go(shop.door["address"] + "prices")
+    browser.go(shop.address + "prices")
     browser.press("Change prices")
     browser.type("[name=reason]", "Winter <offer>")
     browser.type("[name=channel]", "outlet")
@@ -450,7 +449,7 @@ def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.click("button.main")
     checks.that("2 prices changed" in browser.text("[role=status]"), f"both are saved: {browser.text('[role=status]')!r}")
 
-    browser.go(shop.door["address"] + "prices")
+    browser.go(shop.address + "prices")
     browser.press("Add filter")
     browser.type("#filter-channel", "outlet")
     browser.press("Apply filters")
@@ -479,9 +478,9 @@ def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("1 price imported" in browser.text("main"), "the export is read back, and only its edited price changes")
     browser.type("header [type=search]", f"{first.lower()}\n")
     checks.that(browser.here().endswith(f"/items/item?item={first}"), "the search opens the only item that fits")
-    browser.go(f"{shop.door['address']}prices?q=blu+350")
+    browser.go(f"{shop.address}prices?q=blu+350")
     checks.that(first in browser.text("tbody") and last not in browser.text("tbody"), "parts of a name filter the prices")
-    browser.go(f"{shop.door['address']}prices/item?item={first}")
+    browser.go(f"{shop.address}prices/item?item={first}")
     checks.that(browser.text("h1") == first and "From the export" in browser.text(".history"), "an item's history has the import")
     checks.page("price-history")
 
@@ -499,7 +498,7 @@ def main() -> int:
     parser.add_argument("roles", nargs="*", choices=[*ROLES, []], help="people who work; default: all")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-browser-") as folder:
-        shop = Shop(arguments.program, Path(folder) / "shop")
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
         try:
             hire(shop)
             browser = (Keyboard if arguments.keyboard else Browser)(f"{folder}/profile")
@@ -516,7 +515,7 @@ def main() -> int:
             finally:
                 browser.end()
         finally:
-            shop.end()
+            shop.stop()
     return verdict()
 
 

@@ -24,7 +24,8 @@ from xml.etree import ElementTree
 from tests.scenarios.office.office_days import day
 from tests.support.checks import until, verdict
 from tests.support.driver import Browser, Checks, Refused, new_folder, page_options
-from tests.support.handheld import ENTER, Hand, Shop
+from tests.support.handheld import ENTER, Hand
+from tests.support.launcher import Shop
 from tests.support.office_staff import OWNER, Office, Stuck
 
 SUPPLIER, VAT_NUMBER, MAIL = "Northern Lights Ltd", "GB123456782", "orders@northern-lights.example"
@@ -129,7 +130,7 @@ class Buying:
         office.save()
         office.sees("an order above the limit waits", r"awaits approval.*£1,098\.00")
         self.order = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.browser.here()).query))["id"]
-        self.checks.that(self.order not in office.shop.run("coordinator", "purchase", "list"), "the coordinator does not have it yet")
+        self.checks.that(self.order not in office.shop.service("coordinator", "purchase", "list"), "the coordinator does not have it yet")
         self.expect()
 
     def approve(self) -> None:
@@ -289,8 +290,8 @@ def main() -> int:
     arguments = parser.parse_args()
     with ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-buying-", ignore_cleanup_errors=True))
-        shop = Shop(arguments.program, Path(folder) / "shop", options=("--governed-all",))
-        cleanup.callback(shop.end)
+        shop = Shop.started(arguments.program, Path(folder) / "shop", "--governed-all")
+        cleanup.callback(shop.stop)
         browser = Browser(f"{folder}/profile")
         cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe)

@@ -260,7 +260,7 @@ def main() -> int:
             print(f"-- {name}", flush=True)
             try:
                 SCENES[name](office, staff)
-            except (AssertionError, Stuck, Refused) as error:
+            except (AssertionError, RuntimeError, Stuck, Refused) as error:
                 checks.that(False, f"{name} stops: {error}\n        {browser.here()}: {office.text()[:1500]}")
     return verdict()
 

@@ -26,7 +26,7 @@ from tests.scenarios.office.office_roles import pages, roles
 from tests.scenarios.office.office_suppliers import suppliers
 from tests.support.checks import verdict
 from tests.support.driver import Browser, Checks, new_folder, page_options
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 from tests.support.office_staff import Office
 
 SCENARIOS = {
@@ -47,8 +47,8 @@ def main() -> int:
     chosen = {name for asked in arguments.scenarios or SCENARIOS for name in (asked, *NEEDS.get(asked, ()))}
     with ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-office-"))
-        shop = Shop(arguments.program, Path(folder) / "shop")
-        cleanup.callback(shop.end)
+        shop = Shop.started(arguments.program, Path(folder) / "shop")
+        cleanup.callback(shop.stop)
         browser = Browser(f"{folder}/profile")
         cleanup.callback(browser.end)
         checks = Checks(browser, None, arguments.axe)

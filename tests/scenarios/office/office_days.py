@@ -22,19 +22,19 @@ def ship(office: Office, document: str) -> None:
 
     def work() -> tuple[str, list[str]] | None:
         for site in SITES:
-            tasks = json.loads(office.shop.run("node", "tasks", "--open", "--output", "json", node=site)).get("tasks", [])
+            tasks = json.loads(office.shop.service(f"node-{site}", "tasks", "--open", "--output", "json")).get("tasks", [])
             if lines := [f"--line={task['allocation']}={task['quantity']}" for task in tasks if document in json.dumps(task)]:
                 return site, lines
         return None
 
     if not (found := until(work, 60)):
         raise Stuck(f"no site gets the work of {document}")
-    office.shop.run("node", "ship", *found[1], "--carrier", "own", node=found[0])
+    office.shop.service(f"node-{found[0]}", "ship", *found[1], "--carrier", "own")
 
 
 def owner(office: Office) -> None:
     """Finds things, and takes on a manager for one store."""
-    office.sign_in(OWNER, office.shop.door["password"])
+    office.sign_in(OWNER, office.shop.password)
     office.search("hoodie")
     office.sees("part of a name finds the three hoodies", "(?s)HOODIE-BLUE-M.*HOODIE-BLUE-L.*HOODIE-GREY-M")
     office.inspect()
@@ -120,12 +120,12 @@ def manager(office: Office) -> None:
     office.follow("/counts/new")
     office.add_line("towel", "TOWEL")
     office.save()
-    counts = until(lambda: json.loads(shop.run("node", "count", "list", "--output", "json")).get("counts"), 40)
+    counts = until(lambda: json.loads(shop.service("node", "count", "list", "--output", "json")).get("counts"), 40)
     if not counts:
         raise Stuck("the site gets no count")
     for step in (["start"], ["record", "1", "28"], ["finish"]):
-        shop.run("node", "count", step[0], counts[0]["count_id"], *step[1:])
-    shop.run("node", "receive", "--line", "PLATE-26=2@9.00:damaged", "--currency", "GBP")
+        shop.service("node", "count", step[0], counts[0]["count_id"], *step[1:])
+    shop.service("node", "receive", "--line", "PLATE-26=2@9.00:damaged", "--currency", "GBP")
     office.go_to("/counts")
     office.sees("the count comes back for review", "In review", "tbody tr")
     office.follow("/counts/count")
@@ -189,7 +189,7 @@ def planner(office: Office) -> None:
     office.sees("the released transfer is ready to ship", "Ready to ship", ".head")
     ship(office, "TR-MUGS")
     office.sees("it is on its way", "In transit", ".head")
-    office.shop.run("node", "transfer", "receive", "TR-MUGS", "--from", "dc-1", "--line", "1:MUG-BLUE=24")
+    office.shop.service("node", "transfer", "receive", "TR-MUGS", "--from", "dc-1", "--line", "1:MUG-BLUE=24")
     office.sees("it has arrived", "TR-MUGS Received", ".head")
     office.search("mug-blue")
     office.press("Stock and movements")
@@ -221,7 +221,7 @@ def buyer(office: Office) -> None:
     office.press("PO-1001")
     office.sees("nothing has come yet", "Received 0 of 40")
     for units, condition in (("10", "sellable"), ("2", "damaged")):
-        office.shop.run("node", "inbound", "receive", "PO-1001", "1", units, "--condition", condition, node="dc-1")
+        office.shop.service("node-dc-1", "inbound", "receive", "PO-1001", "1", units, "--condition", condition)
     office.go_to("/held-goods")
     office.sees("the damaged units wait for the buyer", f"{GREY}.*Arrived damaged.*PO-1001", "tbody tr")
     office.follow("/held-goods/decide")

@@ -72,7 +72,7 @@ def purchases(office: Office) -> None:
     office.inspect()
     office.save()
     approve(office, number, "amendment", r"Received 0 of 180.*£2,922\.50 £3,890\.00")
-    office.shop.run("node", "inbound", "receive", number, "1", "60", node="dc-1")
+    office.shop.service("node-dc-1", "inbound", "receive", number, "1", "60")
     office.sees("a delivery shows beside the ordered date", "Partly received.*Received 60 of 240.*Ordered for")
     office.act("Close short", {"reason": "Out of yarn"})
     office.sees("the history has every step", "Closed: Out of yarn.*Received 60.*Amendment approved.*Confirmed.*Edited.*Created")

@@ -21,7 +21,7 @@ def pounds(pence: int) -> str:
 
 def questions(office: Office) -> None:
     """Each begins on the page that follows the sign-in, and has its answer after at most two clicks."""
-    office.sign_in(OWNER, office.shop.door["password"])
+    office.sign_in(OWNER, office.shop.password)
     first_page = office.browser.here()
     office.sees("the overview compares sales with last year", "last year", "h1")
     office.inspect(dark=True)

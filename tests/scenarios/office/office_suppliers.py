@@ -59,14 +59,14 @@ def prices(office: Office) -> None:
 
 def merge(office: Office) -> None:
     order = ("--supplier", "P. Wool", "--node", "dc-1", "--expected", "2099-01-01", "--currency", "GBP", "--line", f"{GREY}=6@108.00")
-    office.shop.run("coordinator", "purchase", "create", "OLD-7", *order)
+    office.shop.service("coordinator", "purchase", "create", "OLD-7", *order)
     office.go_to("/suppliers")
     office.sees("a name in an order gets a record", r"P\. Wool Not approved", "tbody tr")
     office.inspect()
     office.press("P. Wool")
     office.act("Merge", {"into": NAME})
     approve(office, "Merge supplier")
-    office.shop.run("node", "inbound", "receive", "OLD-7", "1", "6", node="dc-1")
+    office.shop.service("node-dc-1", "inbound", "receive", "OLD-7", "1", "6")
     office.sees("the duplicate's delivery counts for the supplier", r"On time 100\.0% 1 of 1.*OLD-7")
     office.inspect()
     office.press("Compare suppliers")

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from tests.support.callers import Cashier, Certified, Json, Person, form_values, request_id
 from tests.support.checks import eventually, expect
-from tests.support.sample_business import Shop
+from tests.support.launcher import Shop
 
 TODAY = datetime.datetime.now(datetime.UTC).date().isoformat()
 # As the owner types them on the page. None is a default.

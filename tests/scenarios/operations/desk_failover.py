@@ -33,7 +33,7 @@ from tests import ROOT
 from tests.doubles.desk_doubles import HOST, Json, Provider, balance, fetch
 from tests.support.checks import eventually
 from tests.support.driver import ended
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop, run
 from tests.support.ports import reserved_port
 from tests.support.postgres import USER, VARIABLE, Server
 
@@ -67,7 +67,9 @@ class Desk:
         self.process: subprocess.Popen[bytes] | None = None
         secret, ports = shop.folder / "provider.key", iter((self.grpc, self.pages))
         secret.write_text("sk_test_drill")
-        text = re.sub(r"(?m)^listen = .*", lambda _: f'listen = "{HOST}:{next(ports)}"', (shop.folder / "config/desk.toml").read_text())
+        text = re.sub(r"(?m)^listen = .*", lambda _: f'listen = "{HOST}:{next(ports)}"', shop.config("desk").read_text())
+        # Each desk has its own list of erasures, by default in its data folder.
+        text = re.sub(r"(?m)^erased = .*", "", text)
         text = re.sub(r"(?m)^data_dir = .*", f'data_dir = "{self.data}"\ncustomer_key = "{shop.folder}/data/desk/customers.key"', text)
         stripe = f'provider = "stripe"\nurl = "http://{HOST}:{provider.port}"\nkey = "{secret}"'
         self.settings = f'metrics_listen = "{HOST}:{self.metrics}"\n' + text.replace('provider = "simulated"', stripe)
@@ -84,7 +86,7 @@ class Desk:
         self.config.write_text((f'database = "{database}"\n' if database else "") + self.settings)
 
     def command(self, *words: str) -> list[str]:
-        return [self.shop.program, "service", "desk", *words, "--config", str(self.config)]
+        return self.shop.command("service", "desk", *words, "--config", str(self.config))
 
     def run(self, *words: str, refusal: str = "") -> None:
         done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=300, check=False)
@@ -189,17 +191,16 @@ class Callers:
 class Drill:
     def __init__(self, program: str, folder: Path, cleanup: ExitStack) -> None:
         self.folder, self.cleanup, self.provider = folder, cleanup, Provider()
-        self.shop = shop = Shop(program, folder / "shop")
-        cleanup.callback(shop.end)
-        shop.run("node", "receive", "--line", "TOWEL=100000@300000.00", "--currency", "GBP", node="dc-1")
-        key = json.loads(shop.run("desk", "account", "add", "web", "--system", *(f"--role={role}" for role in ROLES), "--output", "json"))["key"]
-        os.kill(shop.services("desk")[0], signal.SIGTERM)
-        wait("the shop's desk ends", lambda: shop.services("desk"))
+        self.shop = shop = Shop.started(program, folder / "shop")
+        cleanup.callback(shop.stop)
+        shop.service("node-dc-1", "receive", "--line", "TOWEL=100000@300000.00", "--currency", "GBP")
+        key = json.loads(shop.service("desk", "account", "add", "web", "--system", *(f"--role={role}" for role in ROLES), "--output", "json"))["key"]
+        shop.kill("desk", signal.SIGTERM)
         self.primary, self.standby, self.earlier = (Server(folder / name, reserved_port()) for name in ("primary", "standby", "earlier"))
         self.database = self.primary
         self.desks = [Desk(shop, name, self.provider, cleanup) for name in ("desk", "desk-2", "desk-3")]
         # The balancer takes the addresses that people, nodes and finance know.
-        pages, grpc = (int(address.rstrip("/").rpartition(":")[2]) for address in (shop.door["address"], shop.addresses["desk"]))
+        pages, grpc = (int(address.rstrip("/").rpartition(":")[2]) for address in (shop.address, shop.settings("desk")["listen"]))
         balance(pages, lambda: [desk.pages for desk in self.healthy()])
         balance(grpc, lambda: [desk.grpc for desk in self.healthy()])
         self.callers = Callers(pages, key)
@@ -379,15 +380,14 @@ class Drill:
     def set_back(self) -> None:
         """Loses a payment, an erasure and a closed account, with the desk that took the last two."""
         (first, second, _), callers, path = self.desks, self.callers, "/v1/customers/leaver"
-        key = json.loads(self.shop.run("desk", "account", "add", "old", "--system", "--role=order-router", "--output", "json"))["key"]
+        key = json.loads(self.shop.service("desk", "account", "add", "old", "--system", "--role=order-router", "--output", "json"))["key"]
         assert fetch(second.pages, "PUT", path, {"name": "A. Leaver"}, callers.headers, 30)[0] == 200
         as_of = datetime.now(UTC).isoformat()
         self.clone(self.earlier)
         self.forgotten.add(lost := callers.buy())
         self.audit_books()
         assert fetch(second.pages, "DELETE", path, None, callers.headers, 30)[0] == 200
-        close = [self.shop.program, "service", "desk", "account", "change", "old", "--close", "--address", f"{HOST}:{second.grpc}"]
-        subprocess.run(close, env=self.shop.environment, stdout=subprocess.DEVNULL, check=True)
+        run(self.shop.command("service", "desk", "account", "change", "old", "--close", "--address", f"{HOST}:{second.grpc}"), self.shop.identity)
         lists = {first.data / "erased.txt": "leaver", first.data / "erased.access.txt": "old account"}
         wait("another desk lists both", lambda: [file for file, line in lists.items() if not file.exists() or line not in file.read_text()])
         self.switch("desk", self.earlier)
@@ -399,7 +399,7 @@ class Drill:
         first.start()
         check("the erased customer stays erased", lambda: fetch(first.pages, "GET", path, None, callers.headers)[0] != 404)
         check("the closed account stays closed", lambda: fetch(first.pages, "GET", "/v1/orders", None, {"authorization": f"Bearer {key}"})[0] != 401)
-        check("the status names the order without its customer", lambda: lost not in self.shop.run("desk", "status"))
+        check("the status names the order without its customer", lambda: lost not in self.shop.service("desk", "status"))
         callers.refund(callers.buy())
         self.audit_books()
         self.read_views()
@@ -424,8 +424,7 @@ class Drill:
             self.compare_views(lambda sql: file.execute(sql).fetchone()[0])
 
     def keep(self) -> None:
-        door = self.shop.door
-        print(f"\nBalancer  {door['address']}  name {door['name']}  password {door['password']}")
+        print(f"\nBalancer  {self.shop.address}  name {self.shop.name}  password {self.shop.password}")
         print(f"JSON      Authorization: {self.callers.headers['authorization']}")
         print(f"Views     postgresql://reporting@{HOST}:{self.database.port}/desk")
         for desk in self.desks:

@@ -26,8 +26,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
-from tests.scenarios.operations.growing import Business, CheckError, Machine, check, open_sample, refused, report, run, until, wire
+from tests.scenarios.operations.growing import Business, Machine, check, open_sample, refused, report, run, until, wire
 from tests.support import postgres
+from tests.support.checks import CheckError
 
 RACERS = 16
 POOLER_PORT = 6432
@@ -135,17 +136,16 @@ def purchase_draft(database: Database) -> dict[str, object]:
 def the_desk_moves(business: Business, database: Database) -> None:
     main = business.main
     refused("no desk joins a business on SQLite", lambda: business.code(purpose="desk"), "--database")
-    main.stop()
-    refused("a stranger's CA is refused", lambda: main.verb("up", *database.options("first", "stranger", "verify-ca")), "UnknownIssuer")
-    refused("so is a certificate without the host", lambda: main.verb("up", *database.options("first", "ca")), "not valid for name")
+    main.shop.stop()
+    refused("a stranger's CA is refused", lambda: main.shop.run("up", *database.options("first", "stranger", "verify-ca")), "UnknownIssuer")
+    refused("so is a certificate without the host", lambda: main.shop.run("up", *database.options("first", "ca")), "not valid for name")
     check("a refused move changes nothing", (main.folder / "data/desk/desk.sqlite").exists(), True)
-    main.start("up", *database.options("first", "ca", "verify-ca"))
-    main.says("Ctrl-C stops it")
+    main.shop.start(*database.options("first", "ca", "verify-ca"))
     check("the sample's orders are in the database", database.number("SELECT count(*) FROM placed_order") > 0, True)
 
 
 def a_desk_joins(business: Business, second: Machine, desks: Desks) -> None:
-    second.start(*business.code(purpose="desk"))
+    second.shop.launch(*business.code(purpose="desk"))
     desks.urls.append(business.listed(second)["office_url"])
     check("the second desk reaches the launcher", len(desks.done(1, "MachineService/ListMachines", {})["machines"]), 2)
     log = second.folder / "logs/desk.log"
@@ -217,20 +217,19 @@ def limits_race(desks: Desks, database: Database) -> None:
 
 def it_is_restored(business: Business, second: Machine, desks: Desks, database: Database) -> None:
     main, file = business.main, str(business.main.folder.with_suffix(".backup"))
-    main.verb("backup", file)
-    check("the second machine has nothing to back up", "runs no site" in second.verb("backup"), True)
+    main.shop.run("backup", file)
+    check("the second machine has nothing to back up", "runs no site" in second.shop.run("backup"), True)
     draft = purchase_draft(database)
     lost = desks.done(1, "PurchaseService/SavePurchase", draft)["purchase"]["purchase_order_id"]
     entry = database.server.sql("SELECT id FROM restore_entry ORDER BY time_ms DESC LIMIT 1", "first")
     log = main.folder / "restore-log/desk-log"
     until("the main machine's log gets the second desk's step", lambda: any(entry in day.read_text() for day in log.iterdir()))
-    main.stop()
-    refused("the desk stays on PostgreSQL while others use it", lambda: main.verb("up", "--database", "none"), "revoke them first")
-    said = main.verb("restore", file, "--yes")
+    main.shop.stop()
+    refused("the desk stays on PostgreSQL while others use it", lambda: main.shop.run("up", "--database", "none"), "revoke them first")
+    said = main.shop.run("restore", file, "--yes")
     check("a restore leaves the database alone, and doubts the log", ("left alone" in said, "may lack its last seconds" in said), (True, True))
-    refused("the old database is refused", lambda: main.verb("up", *database.options("first", "server")), "needs an empty database")
-    main.start("up", *database.options("second", "server"))
-    main.says("Ctrl-C stops it")
+    refused("the old database is refused", lambda: main.shop.run("up", *database.options("first", "server")), "needs an empty database")
+    main.shop.start(*database.options("second", "server"))
     second.says("was revoked")
     check("the second machine no longer has the secrets", (second.folder / "secrets").exists(), False)
     del desks.urls[1]
@@ -239,10 +238,9 @@ def it_is_restored(business: Business, second: Machine, desks: Desks, database: 
     check("the database's later work is back", kept, lost)
     saved = desks.done(0, "PurchaseService/SavePurchase", draft)
     check("no number is given again", saved["purchase"]["purchase_order_id"] != lost, True)
-    main.stop()
-    refused("no way leads back to the old database", lambda: main.verb("up", *database.options("first", "server")), "before a restore")
-    main.start("up", "--database", "none")
-    main.says("Ctrl-C stops it")
+    main.shop.stop()
+    refused("no way leads back to the old database", lambda: main.shop.run("up", *database.options("first", "server")), "before a restore")
+    main.shop.start("--database", "none")
     check("the desk moves back into the folder", desks.done(0, "orders/NEW-1")["order_id"], "NEW-1")
 
 
@@ -280,7 +278,7 @@ def main() -> int:
             orders_race(desks, database)
             limits_race(desks, database)
             it_is_restored(business, second, desks, database)
-        except CheckError as error:
+        except (CheckError, AssertionError) as error:
             return report(error, root)
     return 0
 

@@ -13,7 +13,7 @@ import os
 import re
 import shlex
 import shutil
-import subprocess
+import signal
 import sys
 import tempfile
 import threading
@@ -24,21 +24,17 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
+from tests.support import launcher
+from tests.support.checks import CheckError
+
 HOSTS = ("main", "york", "moved", "two", "three", "spare")
 PATIENCE = 240
 TILL_KEY = "7" * 48
 T = TypeVar("T")
 
 
-class CheckError(Exception):
-    """A command failed, or a check did not hold."""
-
-
 def run(*command: str, env: dict[str, str] | None = None) -> str:
-    done = subprocess.run(command, capture_output=True, text=True, env=env, timeout=PATIENCE, check=False)
-    if done.returncode:
-        raise CheckError(f"{shlex.join(command)} ended with {done.returncode}: {done.stdout}{done.stderr}")
-    return done.stdout
+    return launcher.run(list(command), env or {})
 
 
 def check(rule: str, seen: object, expected: object) -> None:
@@ -79,13 +75,13 @@ class Machine:
         self.ip = f"192.0.2.{HOSTS.index(name) + 1}"
         self.switch, self.namespace = f"growing-{os.getpid()}", f"growing-{os.getpid()}-{name}"
         self.inside = ("ip", "netns", "exec", self.namespace)
-        self.folder, self.log = root / name, root / f"{name}.log"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.folder = root / name
+        self.shop = launcher.Shop(Path(program), self.folder, inside=self.inside, passphrase=None)
 
     def plug_in(self, cleanup: contextlib.ExitStack) -> None:
         run("ip", "netns", "add", self.namespace)
         cleanup.callback(run, "ip", "netns", "delete", self.namespace)
-        cleanup.callback(self.kill)
+        cleanup.callback(self.shop.stop, signal.SIGKILL)
         run("ip", "-n", self.switch, "link", "add", f"to-{self.name}", "type", "veth", "peer", "name", "eth0", "netns", self.namespace)
         run("ip", "-n", self.switch, "link", "set", f"to-{self.name}", "master", "bridge0", "up")
         run("ip", "-n", self.namespace, "address", "add", f"{self.ip}/24", "dev", "eth0")
@@ -95,27 +91,8 @@ class Machine:
     def link(self, state: str) -> None:
         run("ip", "-n", self.switch, "link", "set", f"to-{self.name}", state)
 
-    def verb(self, *words: str) -> str:
-        return run(*self.inside, self.program, *words, "--data", str(self.folder))
-
-    def start(self, *words: str) -> None:
-        with self.log.open("w") as log:
-            command = [*self.inside, self.program, *words, "--data", str(self.folder)]
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
     def says(self, words: str) -> None:
-        until(f"{self.name} says {words!r}", self.log.read_text, lambda said: words in said)
-
-    def stop(self) -> None:
-        if self.process:
-            self.process.terminate()
-            self.process.wait()
-
-    def kill(self) -> None:
-        """Kills the launcher, and with it its services."""
-        if self.process:
-            self.process.kill()
-            self.process.wait()
+        until(f"{self.name} says {words!r}", self.shop.log.read_text, lambda said: words in said)
 
 
 class Business:
@@ -123,9 +100,7 @@ class Business:
 
     def __init__(self, main: Machine) -> None:
         self.main = main
-        certificates = main.folder / "certificates"
-        files = {"CA": "ca.pem", "CERT": "operator.pem", "KEY": "operator-key.pem"}
-        self.env = os.environ | {f"STOCKMESH_TLS_{key}": str(certificates / name) for key, name in files.items()}
+        self.env = main.shop.certificate("operator")
         self.stored = json.loads((main.folder / "business.json").read_text())
         ports = self.stored["machine"]
         self.desk, self.finance = (f"{main.ip}:{ports[name]}" for name in ("desk_port", "finance_port"))
@@ -176,8 +151,7 @@ def open_sample(main: Machine) -> tuple[Business, str, str]:
     """Starts the sample shop. Returns it, and a site with stock with its address. All assumptions about the sample are here."""
     (main.folder / "settings").mkdir(parents=True)
     (main.folder / "settings/node.toml").write_text("[[nodes]]\n[nodes.rules]\ndevices_ahead_seconds = 1\n")
-    main.start("up", "--sample", "--listen", "0.0.0.0", "--name", main.ip)
-    main.says("Ctrl-C stops it")
+    main.shop.start("--sample", "--listen", "0.0.0.0", "--name", main.ip)
     business = Business(main)
     check("the sample trades in pounds", business.stored["currency"], "GBP")
     site = business.stored["sites"][-1]
@@ -200,25 +174,25 @@ def a_store_joins(business: Business, york: Machine, spare: Machine) -> None:
     command = send()[0].split()
     check("the page gives a command", command[0], "join")
     until("a form that is sent twice gives one code", send, lambda again: again[0].split() == command)
-    refused("the main machine's host is refused", lambda: spare.verb(*command, "--name", business.main.ip), "another machine")
+    refused("the main machine's host is refused", lambda: spare.shop.run(*command, "--name", business.main.ip), "another machine")
 
     (york.folder / "settings").mkdir(parents=True)
     (york.folder / "settings/till.key").write_text(TILL_KEY)
     (york.folder / "settings/till.key").chmod(0o600)
     (york.folder / "settings/node.toml").write_text(f'[floor.tills]\n"till-1" = "{york.folder}/settings/till.key"\n')
-    york.start(*command)
+    york.shop.launch(*command)
     business.listed(york)
     check("the page lists the machine", york.ip in business.curl(business.main, page, key), True)
-    refused("a used code is refused", lambda: spare.verb(*command), "already used")
+    refused("a used code is refused", lambda: spare.shop.run(*command), "already used")
     issued = business.manage("IssueJoinCode", purpose="replica")
     _, join, address, code = shlex.split(issued["command"])
-    refused("a code that is cut short is refused", lambda: spare.verb(join, address, code[:-1]), "not a whole code")
-    refused("a mistyped code is refused", lambda: spare.verb(join, address, f"{int(code[0], 16) ^ 1:x}{code[1:]}"), "is unknown")
+    refused("a code that is cut short is refused", lambda: spare.shop.run(join, address, code[:-1]), "not a whole code")
+    refused("a mistyped code is refused", lambda: spare.shop.run(join, address, f"{int(code[0], 16) ^ 1:x}{code[1:]}"), "is unknown")
     business.manage("WithdrawJoinCode", code_id=issued["code"]["code_id"])
-    refused("a withdrawn code is refused", lambda: spare.verb(join, address, code), "was withdrawn")
+    refused("a withdrawn code is refused", lambda: spare.shop.run(join, address, code), "was withdrawn")
     brief = business.code(purpose="replica", valid_seconds=1)
     until("a code expires", lambda: business.manage("ListMachines")["codes"], lambda codes: not codes)
-    refused("an expired code is refused", lambda: spare.verb(*brief), "has expired")
+    refused("an expired code is refused", lambda: spare.shop.run(*brief), "has expired")
 
 
 def it_sells_with_its_link_cut(business: Business, york: Machine) -> None:
@@ -227,9 +201,9 @@ def it_sells_with_its_link_cut(business: Business, york: Machine) -> None:
     until("the store takes goods in", lambda: business.service("node", entry["address"], *receive), lambda _: True)
     until("the books have them", lambda: business.booked("growing-york"), lambda units: units == 500)
     york.link("down")
-    york.kill()
-    york.start("up")
-    until("status tells that it runs without its link", lambda: york.verb("status"), lambda said: "no link" in said)
+    york.shop.stop(signal.SIGKILL)
+    york.shop.launch("up")
+    until("status tells that it runs without its link", lambda: york.shop.run("status"), lambda said: "no link" in said)
     line = {"stock_key": {"item": business.item}, "quantity": 2, "price": {"sales_minor": 1500}}
     sale = {"sale_id": f"till-1.{uuid.uuid4().hex}", "sold_time_ms": int(time.time() * 1000), "currency_code": "GBP", "tender": "cash", "lines": [line]}
 
@@ -248,13 +222,13 @@ def it_sells_with_its_link_cut(business: Business, york: Machine) -> None:
 def a_site_moves(business: Business, moved: Machine, site: str, address: str) -> None:
     before = business.stock(site, address)
     command = business.code(purpose="move", node=site)
-    moved.start(*command)
+    moved.shop.launch(*command)
     moved.says("has joined")
-    moved.kill()
-    moved.start(*command)
+    moved.shop.stop(signal.SIGKILL)
+    moved.shop.launch(*command)
     entry = business.listed(moved)
     check("the site keeps its stock, although its move was interrupted", business.stock(site, entry["address"]), before)
-    check("the main machine no longer runs it", f"node-{site} " in business.main.verb("status"), False)
+    check("the main machine no longer runs it", f"node-{site} " in business.main.shop.run("status"), False)
     until("the old copy is set aside", lambda: list(business.main.folder.glob(f"moved/node-{site}-*")))
 
 
@@ -286,17 +260,17 @@ def one_replica_becomes_three(business: Business, two: Machine, three: Machine) 
     try:
         more_orders("one replica takes orders")
         commands = [business.code(purpose="replica") for _ in (two, three)]
-        two.start(*commands[0])
+        two.shop.launch(*commands[0])
         addresses.append(business.listed(two)["address"])
         more_orders("orders go on beside a learner")
         check("a second replica does not vote alone", votes(), [True, False])
-        three.start(*commands[1])
+        three.shop.launch(*commands[1])
         addresses.append(business.listed(three)["address"])
         until("all three vote", votes, lambda seen: seen == [True] * 3)
         desk = business.main.folder / "config/desk.toml"
         until("the desk learns their addresses", desk.read_text, lambda text: all(address in text for address in addresses[1:]))
         more_orders("three replicas take orders")
-        business.main.kill()
+        business.main.shop.stop(signal.SIGKILL)
         more_orders("orders go on without the first replica")
     finally:
         stop.set()
@@ -304,8 +278,7 @@ def one_replica_becomes_three(business: Business, two: Machine, three: Machine) 
     for order in acknowledged:
         business.service("coordinator", ",".join(addresses[1:]), "order", "get", order, at=two)
     print(f"ok  all {len(acknowledged)} acknowledged orders exist; {len(failures)} were not acknowledged", flush=True)
-    business.main.start("up")
-    business.main.says("Ctrl-C stops it")
+    business.main.shop.start()
 
 
 def a_machine_is_revoked(business: Business, york: Machine, moved: Machine, spare: Machine) -> None:
@@ -313,8 +286,8 @@ def a_machine_is_revoked(business: Business, york: Machine, moved: Machine, spar
     moved.link("down")
     business.manage("RevokeMachine", machine_id=entry["machine_id"])
     york.says("was revoked")
-    refused("it does not start again", lambda: york.verb("up"), "was revoked")
-    refused("nor does an upgrade start it", lambda: york.verb("upgrade"), "was revoked")
+    refused("it does not start again", lambda: york.shop.run("up"), "was revoked")
+    refused("nor does an upgrade start it", lambda: york.shop.run("upgrade"), "was revoked")
 
     def is_refused() -> bool:
         own = {"STOCKMESH_TLS_CERT": str(york.folder / "certificates/machine.pem"), "STOCKMESH_TLS_KEY": str(york.folder / "certificates/machine-key.pem")}
@@ -332,7 +305,7 @@ def a_machine_is_revoked(business: Business, york: Machine, moved: Machine, spar
     moved.link("up")
     until("it gets the list when its link is back", theirs.read_text, lambda text: text == ours.read_text())
 
-    spare.start(*business.code(purpose="site", node="growing-york"))
+    spare.shop.launch(*business.code(purpose="site", node="growing-york"))
     address = business.listed(spare)["address"]
     for step in ("begin", "open"):
         until(f"a replacement recovers the site: {step}", partial(business.service, "node", address, "recovery", step), lambda _: True)
@@ -343,24 +316,24 @@ def a_site_is_restored(business: Business, moved: Machine, site: str) -> None:
     entry, file = business.listed(moved), str(moved.folder.with_suffix(".backup"))
     before = business.stock(site, entry["address"])
     moved.link("down")
-    moved.verb("backup", file)
+    moved.shop.run("backup", file)
     moved.link("up")
     key, main_key = ((machine.folder / "recovery/key").read_text().split()[0] for machine in (moved, business.main))
     check("a site's backup is encrypted, and not by the main machine's key", (Path(file).read_bytes()[:16], key == main_key), (b"stockmesh-sealed", False))
-    check("a joined machine checks its site", "Orders and stock agree" in moved.verb("status", "--check"), True)
-    check("a joined machine upgrades", "is running" in moved.verb("upgrade"), True)
-    moved.kill()
+    check("a joined machine checks its site", "Orders and stock agree" in moved.shop.run("status", "--check"), True)
+    check("a joined machine upgrades", "is running" in moved.shop.run("upgrade"), True)
+    moved.shop.stop(signal.SIGKILL)
     shutil.rmtree(moved.folder)
-    refused("a site's backup needs a folder that has joined", lambda: moved.verb("restore", file, "--yes"), "does not run that site")
+    refused("a site's backup needs a folder that has joined", lambda: moved.shop.run("restore", file, "--yes"), "does not run that site")
     business.manage("RevokeMachine", machine_id=entry["machine_id"])
-    moved.start(*business.code(purpose="site", node=site))
+    moved.shop.launch(*business.code(purpose="site", node=site))
     moved.says("The floor is open")
-    moved.stop()
+    moved.shop.stop()
     check("the site's new machine has its key", (moved.folder / "recovery/key").read_text().split()[0], key)
-    moved.verb("restore", file, "--yes")
-    moved.start("up")
+    moved.shop.run("restore", file, "--yes")
+    moved.shop.launch("up")
     check("the restored site has its stock", business.stock(site, business.listed(moved)["address"]), before)
-    said = business.main.verb("status", "--check")
+    said = business.main.shop.run("status", "--check")
     check("the main machine holds every site against the books", ("not compared" in said, "books agree" in said), (False, True))
 
 
@@ -380,7 +353,7 @@ def wire(machines: list[Machine], cleanup: contextlib.ExitStack) -> None:
         machine.plug_in(cleanup)
 
 
-def report(error: CheckError, root: Path) -> int:
+def report(error: Exception, root: Path) -> int:
     print(f"FAILED  {error}")
     for log in sorted([*root.glob("*.log"), *root.glob("*/logs/*.log")]):
         print(f"\n--- {log.relative_to(root)}", *log.read_text(errors="replace").splitlines()[-12:], sep="\n")
@@ -407,7 +380,7 @@ def main() -> int:
             a_machine_is_revoked(business, york, moved, spare)
             a_site_is_restored(business, moved, site)
             a_silent_machine_is_an_exception(business, three)
-        except CheckError as error:
+        except (CheckError, AssertionError) as error:
             return report(error, root)
     return 0
 

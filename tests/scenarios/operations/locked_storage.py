@@ -20,8 +20,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.doubles.desk_doubles import HOST, fetch
+from tests.support.launcher import run
 from tests.support.ports import reserved_port
-from tests.support.sample_business import Office, eventually, expect, run, sample
+from tests.support.sample_business import Office, eventually, expect, sample
 
 ACCESS_KEY, SECRET_KEY = "backup-key", "the-secret-of-the-key"
 LOCK = "<ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>"

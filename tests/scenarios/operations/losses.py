@@ -31,7 +31,8 @@ from tests.support.callers import Json, Person, request_id
 from tests.doubles.desk_doubles import HOST, Listener
 from tests.doubles.outside_world import Storage, World, news_of, storage
 from tests.scenarios.operations.restore_repeats import SUPPLIER, Trade, restore, send_backups_away
-from tests.support.sample_business import Office, Shop, eventually, expect, run, sample
+from tests.support.launcher import Shop, run
+from tests.support.sample_business import Office, eventually, expect, sample
 
 PLACE = {"country_code": "GB", "postal_code": "LS1 1AA"}
 AIM_SECONDS = 5

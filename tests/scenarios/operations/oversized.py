@@ -20,7 +20,8 @@ import grpc
 
 from tests.benchmarks.whole_way_wire import encode
 from tests.support.callers import Person, multipart
-from tests.support.sample_business import Office, Shop, expect, sample
+from tests.support.launcher import Shop
+from tests.support.sample_business import Office, expect, sample
 
 AT_ONCE = 32
 MAX_GROWTH_MB = 1_000

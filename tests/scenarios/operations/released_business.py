@@ -20,7 +20,8 @@ from typing import Any
 from tests import ROOT
 from tests.support import postgres
 from tests.support.checks import eventually, expect
-from tests.support.sample_business import Office, Shop, run, sample
+from tests.support.launcher import Shop, run
+from tests.support.sample_business import Office, sample
 
 IMAGES = ROOT / "tests/images"
 # The folder keeps its ports. These are outside the range from which other tests take theirs.
@@ -88,7 +89,7 @@ def unpacked(program: Path, image: Path, folder: Path) -> Shop:
         file = folder / packed.relative_to(image / "business").with_suffix("")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(gzip.decompress(packed.read_bytes()))
-    return Shop.of_sample(program, folder)
+    return Shop(program, folder)
 
 
 def require_answers(shop: Shop, image: Path, what: str) -> None:

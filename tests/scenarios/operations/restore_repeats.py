@@ -21,9 +21,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.support.callers import Json, Person, form_values, request_id
+from tests.support.launcher import PASSPHRASE, Shop, run
 from tests.support.office_staff import Session
 from tests.doubles.outside_world import ACCESS_KEY, SECRET_KEY, Storage, World, storage
-from tests.support.sample_business import PASSPHRASE, Office, Shop, eventually, expect, run, sample
+from tests.support.sample_business import Office, eventually, expect, sample
 
 SURVIVORS = ("folder", "twice", "storage", "backup")
 TODAY = datetime.datetime.now(datetime.UTC).date().isoformat()

@@ -12,10 +12,12 @@ import shutil
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 from threading import Event
 
-from tests.support.sample_business import HELD_ORDER, PASSPHRASE, Office, Shop, eventually, expect, lines, run, sample
+from tests.support.launcher import PASSPHRASE, Shop, run
+from tests.support.sample_business import HELD_ORDER, Office, eventually, expect, lines, sample
 
 
 def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
@@ -111,7 +113,7 @@ def refuse_bad_restores(shop: Shop, file: Path) -> None:
         ("give --yes", PASSPHRASE, [str(file)]),
         ("is no invoice number", PASSPHRASE, [str(file), "--yes", "--last-invoice", "twelve"]),
     ]:
-        said = shop.run("restore", *arguments, passphrase=passphrase, succeeds=False)
+        said = replace(shop, passphrase=passphrase).run("restore", *arguments, succeeds=False)
         expect(words in said and not shop.folder.exists(), f"expected {words!r} and no folder: {said}")
 
 

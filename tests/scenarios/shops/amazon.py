@@ -222,7 +222,7 @@ def buyers_data(world: World) -> None:
         return b"".join(base64.b64decode(entry["body"]) for entry in entries)
 
     def files_with(text: str) -> set[str]:
-        files = [path for part in ("data", "logs", "mails") for path in (world.network.folder / part).rglob("*") if path.is_file() and path.name != "ballast"]
+        files = [path for part in ("data", "restore-log", "logs", "mails") for path in (world.network.folder / part).rglob("*") if path.is_file() and path.name != "ballast"]
         return {path.name.removesuffix("-wal") for path in files if text.encode() in path.read_bytes()}
 
     def is_known(order: Order) -> bool:

@@ -20,7 +20,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from tests.support.handheld import Shop as Business
+from tests.support.launcher import Shop as Business
 from tests.support.checks import check, until, verdict
 
 PACKAGES = ["openapi-python-client==0.29.1", "standardwebhooks==1.4.2"]
@@ -233,10 +233,10 @@ def main() -> int:
             subprocess.run([sys.executable, "-m", "venv", tools / "venv"], check=True)
             subprocess.run([tools / "venv/bin/pip", "install", "--quiet", *PACKAGES], check=True)
         sys.path[:0] = [str(path) for path in (tools / "venv").glob("lib/python*/site-packages")]
-        shop = Business(arguments.program, Path(folder) / "shop")
+        shop = Business.started(arguments.program, Path(folder) / "shop")
         try:
-            made = shop.run("desk", "account", "add", "edges", "--system", "--role", "order-router", "--role", "customer-service", "--output", "json")
-            desk = Desk(shop.door["address"], json.loads(made)["key"])
+            made = shop.service("desk", "account", "add", "edges", "--system", "--role", "order-router", "--role", "customer-service", "--output", "json")
+            desk = Desk(shop.address, json.loads(made)["key"])
             plain = (generated_client, tools), (plain_requests,), (webhooks,)
             for step, *more in plain:
                 try:
@@ -244,7 +244,7 @@ def main() -> int:
                 except Exception as error:  # the other steps still tell something
                     check(False, f"{step.__name__} can't go on: {type(error).__name__}: {error}")
         finally:
-            shop.end()
+            shop.stop()
     return verdict()
 
 

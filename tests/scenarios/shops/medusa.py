@@ -35,7 +35,7 @@ from tests import ROOT
 from tests.support.callers import request_id
 from tests.support.checks import check, until, verdict
 from tests.support.driver import Browser, ended
-from tests.support.handheld import Shop
+from tests.support.launcher import Shop
 from tests.scenarios.office.office_import import PRICE_MINOR, SKU, import_sheet, write_sheet
 from tests.support.office_staff import Session
 from tests.support.ports import reserved_port
@@ -150,19 +150,17 @@ class Database:
         self.run("pg_ctl", "-D", "data", "-m", "immediate", "stop")
 
 
-class Network(Shop):
-    """Two sites, finance, a coordinator group and a desk, which can be killed."""
+class Network:
+    """The small shop as a web shop calls it. Its desk can be killed."""
 
     def __init__(self, program: str, folder: Path, is_governed: bool = False) -> None:
-        super().__init__(program, folder, options=("--governed",) if is_governed else ())
-        self.pages = self.door["address"].rstrip("/")
-        self.desk: subprocess.Popen | None = None
-        self.config = folder / "config" / "desk.toml"
-        made = self.run("desk", "account", "add", "web", "--system", "--role", "order-router", "--output", "json")
+        self.shop = Shop.started(program, folder, *["--governed"] * is_governed)
+        self.folder, self.pages = folder, self.shop.address.rstrip("/")
+        made = self.shop.service("desk", "account", "add", "web", "--system", "--role", "order-router", "--output", "json")
         self.key = json.loads(made)["key"]
 
     def at(self, node: str, *arguments: str) -> str:
-        return self.run("node", *arguments, node=node)
+        return self.shop.service(f"node-{node}", *arguments)
 
     def connect(self, url: str, key: str) -> None:
         secret = self.folder / "medusa.key"
@@ -172,7 +170,7 @@ class Network(Shop):
     def connect_stored(self, url: str, key: str) -> None:
         """Takes the steps of the Connections page."""
         owner = Session(self.pages)
-        owner.submit("/sign-in", {"name": self.door["name"], "password": self.door["password"]})
+        owner.submit("/sign-in", {"name": self.shop.name, "password": self.shop.password})
 
         def call(method: str, **request: object) -> dict:
             return owner.call(f"ShopifyService/{method}", {"name": "web", **request})["shop"]
@@ -186,30 +184,19 @@ class Network(Shop):
         check(call("StartShopifyShop", revision=shop["revision"])["state"] == "active", "the shop starts")
 
     def configure(self, table: str) -> None:
-        """Adds a table to the desk's settings, and restarts the desk as a child of this script."""
-        with_shop = self.config.with_name("desk-with-shop.toml")
-        with_shop.write_text(f"{self.config.read_text()}\n{table}")
-        if self.desk:
-            self.kill()
-        for one in self.services("desk"):
-            os.kill(one, signal.SIGKILL)
-        self.config = with_shop
+        """Adds a table to the desk's settings, and restarts the desk."""
+        self.kill()
+        with self.shop.config("desk").open("a") as settings:
+            settings.write(f"\n{table}")
         self.start()
 
     def start(self) -> None:
-        log = (self.folder / "logs" / "desk-with-shop.log").open("a")
-        command = [self.program, "service", "desk", "serve", "--config", str(self.config)]
-        # The port of the one before may still be taken.
-        for _ in range(50):
-            self.desk = subprocess.Popen(command, stdout=log, stderr=log, env=os.environ | {"RUST_LOG": "info", "NO_COLOR": "1"})
-            if eventually(lambda: self.desk.poll() is not None or self.get("/v1/orders?page_size=1")[0] == 200, 120) and self.desk.poll() is None:
-                return
-            time.sleep(0.2)
-        sys.exit("the desk does not start: see logs/desk-with-shop.log")
+        desk = self.shop.revive("desk")
+        if not eventually(lambda: desk.poll() is not None or self.get("/v1/orders?page_size=1")[0] == 200, 300) or desk.poll() is not None:
+            sys.exit("the desk does not start: see logs/desk.log")
 
     def kill(self) -> None:
-        self.desk.kill()
-        self.desk.wait()
+        self.shop.kill("desk")
 
     def get(self, path: str):
         return ask(self.pages, "GET", path, headers={"authorization": f"Bearer {self.key}"}, patience=10)
@@ -231,9 +218,7 @@ class Network(Shop):
                 return {row["id"]: row for row in rows}
 
     def stop(self) -> None:
-        if self.desk:
-            ended(self.desk, signal.SIGTERM)
-        self.end()
+        self.shop.stop()
 
 
 def is_put_off(status: int, answer: dict) -> bool:
@@ -475,7 +460,7 @@ class CardOrder:
     def check_charged(self, pence: int, what: str) -> None:
         def is_right() -> bool:
             if self.row()["trouble"]:
-                self.network.run("desk", "shop", "retry", "web", self.number)
+                self.network.shop.service("desk", "shop", "retry", "web", self.number)
                 return False
             return self.payment()["data"] == {"authorised_pence": 0, "charged_pence": pence}
 
@@ -534,7 +519,7 @@ def import_in_browser(network: Network, sheet: Path) -> str:
         cleanup.callback(browser.end)
         browser.go(f"{network.pages}/sign-in")
         for field in ("name", "password"):
-            browser.type(f"[name={field}]", network.door[field])
+            browser.type(f"[name={field}]", getattr(network.shop, field))
         browser.click("button.main")
         return " ".join(import_sheet(browser, network.pages, sheet).split())
 
@@ -608,12 +593,9 @@ def changes(shop: Medusa, owner: Session) -> None:
 
 def catalog(network: Network, shop: Medusa) -> None:
     """Products from a spreadsheet reach the shop, are bought at their prices, and follow changes."""
-    network.kill()
-    with network.config.open("a") as settings:
-        settings.write(f'[shops.web.catalog]\ncurrency = "GBP"\nsales_channel = "{shop.made["channel"]}"\nshipping_profile = "{shop.made["profile"]}"\n')
-    network.start()
+    network.configure(f'[shops.web.catalog]\ncurrency = "GBP"\nsales_channel = "{shop.made["channel"]}"\nshipping_profile = "{shop.made["profile"]}"\n')
     owner = Session(network.pages)
-    owner.submit("/sign-in", {"name": network.door["name"], "password": network.door["password"]})
+    owner.submit("/sign-in", {"name": network.shop.name, "password": network.shop.password})
     text = import_in_browser(network, write_sheet(network.folder / "items.csv", sites=("dc-1",)))
     check("Import finished" in text and "300 of 300" in text, f"the spreadsheet is imported in a browser: {text}")
 

@@ -186,7 +186,7 @@ def sale_while_desk_is_down(world: World) -> None:
     wait("mirrors shown", lambda: world.shop.shown("MIRROR"), 2)
     with desk_down(world):
         rival = ["--id", "RIVAL-1", "--line", "MIRROR=4@9.00/each", "--currency", "GBP", "--country", "GB", "--shortage", "backorder"]
-        world.network.run("coordinator", "order", "place", *rival)
+        world.network.shop.service("coordinator", "order", "place", *rival)
         # An order takes over only one set-aside unit: its second would go to the older backorder.
         orders = [Order(world, {"MIRROR": 1}) for _ in range(2)]
     wait("units of the shop's orders", lambda: [order.story()["lines"][0]["promised"] for order in orders], [1, 1])
@@ -325,8 +325,8 @@ def run(world: World, names: list[str]) -> None:
 
 
 def keep(world: World) -> None:
-    print(f"Office    {world.network.pages}  name {world.network.door['name']}  password {world.network.door['password']}")
-    print(f"Floor     http://{world.network.floor[0]}:{world.network.floor[1]}/  badges and PINs {world.network.badges}")
+    print(f"Office    {world.network.pages}  name {world.network.shop.name}  password {world.network.shop.password}")
+    print(f"Floor     http://{world.network.shop.floor[0]}:{world.network.shop.floor[1]}/  badges and PINs {world.network.shop.badges}")
     print(f"Shopify   {world.shop.credentials}")
     print(f"Logs      {world.network.folder / 'logs'}")
     print(f"Control   curl {world.shop.url}/control/ACTION -d JSON")

@@ -96,7 +96,7 @@ class Desk:
     def __init__(self, network: Network, name: str, settings: str = "") -> None:
         self.network, self.name, self.owner = network, name, Session(network.pages)
         network.configure(f'[shopify]\n{settings}\nurl = "{network.pages}"\npoll_seconds = 1\n')
-        self.owner.submit("/sign-in", {"name": network.door["name"], "password": network.door["password"]})
+        self.owner.submit("/sign-in", {"name": network.shop.name, "password": network.shop.password})
 
     def call(self, method: str, **request: object) -> Any:
         return self.owner.call(method, request)

@@ -1,13 +1,10 @@
-"""`stockmesh up` on a clock that a script sets, for quarter.py."""
+"""A clock that a script sets, for quarter.py."""
 
 import datetime
-import re
 import time
 from pathlib import Path
 
-from tests.support.checks import eventually, expect
-from tests.support.launcher import Launcher
-from tests.support.sample_business import run
+from tests.support.checks import expect
 
 REAL_TIME_NS = time.time_ns
 
@@ -32,16 +29,3 @@ class Clock:
         draft = self.file.with_suffix(".new")
         draft.write_text(f"{self.offset:+}\n")
         draft.replace(self.file)
-
-
-class ClockedLauncher(Launcher):
-    def run(self, *arguments: str, succeeds: bool | None = True) -> str:
-        return run([str(self.program), *arguments, "--data", str(self.folder)], self.environment, succeeds)
-
-    def wait_until_agreed(self) -> None:
-        eventually("the services", lambda: "stock and books agree" not in (said := self.run("status", "--check", succeeds=None)) and said)
-
-    def services(self) -> dict[str, int]:
-        """The process of each service, by the name of its settings file."""
-        listed = run(["ps", "-ww", "-o", "pid=,args=", "--ppid", str(self.process and self.process.pid)], {})
-        return {name: int(pid) for pid, name in re.findall(r"(?m)^ *(\d+) .*/config/([\w-]+)\.toml", listed)}
