@@ -132,7 +132,7 @@ def main() -> int:
         browser = Browser(str(world.network.folder / "profile"))
         cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
-        office = Office(world.network, browser, checks, None)
+        office = Office(world.network.shop, browser, checks, None)
         for scenario in (connect, look_after, leave):
             office.play(scenario.__name__, lambda office: scenario(world, office))
     return verdict()
