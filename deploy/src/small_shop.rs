@@ -77,7 +77,7 @@ pub(crate) fn create(folder: &Folder) -> anyhow::Result<Business> {
         free_ports(&[])?
     };
     let [first, second, third, finance, warehouse, store, desk, pages] = ports;
-    let [launcher, warehouse_floor, store_floor] = free_ports(&[&ports, floors.as_slice()].concat())?;
+    let [launcher, warehouse_floor, store_floor] = free_ports(&[ports.as_slice(), floors.as_slice()].concat())?;
     let store_floor = floors.first().copied().unwrap_or(store_floor);
     let has = |marker: &str| !folder.root().join("data").exists() || folder.root().join(marker).exists();
     let is_guarded = has("money-guarded");

@@ -305,9 +305,10 @@ async fn ship(clients: &Clients, (order_id, _, ordered): &Sale) -> anyhow::Resul
             work.push((name, tasks));
         }
         let taken: i64 = work.iter().flat_map(|(_, tasks)| tasks).map(|task| task.quantity).sum();
-        Ok((taken >= ordered.iter().map(|(_, units)| units).sum()).then_some(work))
-    });
-    for (name, tasks) in work.await? {
+        Ok((taken >= ordered.iter().map(|(_, units)| units).sum::<i64>()).then_some(work))
+    })
+    .await?;
+    for (name, tasks) in work {
         let open = tasks.iter().filter(|task| task.shipped < task.quantity);
         let lines: Vec<_> = open
             .map(|task| node::ShipLine { allocation: task.allocation, quantity: task.quantity, ..Default::default() })

@@ -94,13 +94,13 @@ def answer_the_phone(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.type("[type=search]", "nobody@example.org\n")
     checks.that("Nothing found" in browser.text("h1"), "nobody is found in words")
     checks.page("nothing")
-    browser.go(door["address"] + "orders/NO-SUCH-ORDER")
+    browser.go(shop.address + "orders/NO-SUCH-ORDER")
     checks.that("no order" in browser.text("h1").lower(), "an order that there is not is told in words")
     checks.page("refused")
-    browser.go(door["address"] + "orders")
+    browser.go(shop.address + "orders")
     browser.click(".me summary")
     browser.press("Sign out")
-    browser.go(door["address"] + "orders/SHOP-1001")
+    browser.go(shop.address + "orders/SHOP-1001")
     checks.that(bool(browser.all("#password")), "after signing out nothing is shown")
 
 
