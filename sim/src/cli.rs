@@ -260,9 +260,7 @@ fn replay(args: &ReplayArgs) -> anyhow::Result<bool> {
     }
     args.output.check()?;
     let file = args.file.as_deref().context("give a file")?;
-    let read =
-        |path: &PathBuf| std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
-    let mapping = args.mapping.as_ref().map(read).transpose()?;
+    let mapping = args.mapping.as_deref().map(stockmesh_service::files::text).transpose()?;
     let options =
         ReadOptions { limit: args.limit.map(|limit| limit as usize), stores: args.stores as usize, seed: args.seed };
     let stream = streams::read_by(file, mapping.as_deref(), options)?;

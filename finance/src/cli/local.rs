@@ -181,7 +181,7 @@ struct HeadRow {
 
 fn read_heads(path: &Path) -> Result<Vec<KeptHead>, String> {
     let wrong = |error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let text = std::fs::read_to_string(path).map_err(|error| wrong(&error))?;
+    let text = stockmesh_service::files::text(path).map_err(|error| error.to_string())?;
     let file: HeadsFile = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
     let head = |row: HeadRow| {
         let HeadRow { finance_id, number, hash, signed_time_ms, public_key, signature } = row;

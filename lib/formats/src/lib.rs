@@ -173,8 +173,7 @@ pub fn read_with_handling(bytes: Vec<u8>, kept: &Kept, options: &Options) -> Res
 fn recognise(bytes: Vec<u8>, kept: &Kept, options: &Options, handlings: &mut Handlings) -> Result<Understood, Unread> {
     let currency = options.currency;
     if let Some(invoice) = invoices::embedded(&bytes)? {
-        let Decoded { text, guess } = decode(&invoice)?;
-        guess.map_or(Ok(()), |guess| Err(guess.fault))?;
+        let text = stockmesh_tables::text(&invoice)?;
         size::check_markup(&text)?;
         return Ok(xml::read(&text, "Factur-X")?);
     }

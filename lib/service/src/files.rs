@@ -27,8 +27,20 @@ impl FileError {
     }
 }
 
-fn bytes(path: &Path) -> Result<Vec<u8>, FileError> {
+/// Reads a whole file.
+///
+/// # Errors
+/// The file can't be read.
+pub fn bytes(path: &Path) -> Result<Vec<u8>, FileError> {
     std::fs::read(path).map_err(|error| FileError::Unreadable(format!("{}: {error}", path.display())))
+}
+
+/// Reads a text file.
+///
+/// # Errors
+/// The file can't be read, or is not Unicode.
+pub fn text(path: &Path) -> Result<String, FileError> {
+    stockmesh_tables::text(&bytes(path)?).map_err(|fault| FileError::wrong(path, fault))
 }
 
 /// Opens a file that may hold one of several tables.

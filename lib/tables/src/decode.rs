@@ -1,18 +1,16 @@
-//! Decodes the bytes of a file as text, for every importer: `chardetng` detects the encoding, and `encoding_rs` decodes it.
+//! Decodes the bytes of a user's file as text. One call of `charset-norm` finds the encoding and decodes.
 //!
 //! Must not know: which readers can live with a guess.
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, UTF_8};
+use charset_norm::encoding::any_specified_encoding;
+use charset_norm::{DetectionOptions, NoLogger, from_bytes_with};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::fault::Fault;
 
-/// The detector expects the code page of this country's domain. Without one it reads `£5` as `Ł5`.
-const REGION: &[u8] = b"uk";
-/// Most bytes of a line that the detector sees. It is made for prose: whole tables with `£` in each row pass for Japanese.
-const SAMPLE: usize = 120;
-/// Leading bytes that are searched for a declared encoding.
+/// Excel's plain CSV is the first. The second has the five bytes that it lacks.
+const WESTERN: [&str; 2] = ["cp1252", "latin_1"];
+/// Leading bytes that are searched for an XML declaration or the header of an OFX file.
 const HEADER: usize = 400;
 
 /// Signatures of binary files, each with advice for the user.
@@ -28,7 +26,7 @@ const NO_TEXT: [(&[u8], &str); 4] = [
 pub struct Decoded {
     /// The text.
     pub text: String,
-    /// Set if the file is not UTF-8, and does not say what it is.
+    /// Set if the file was read as Windows-1252, and does not say that it is.
     pub guess: Option<Guess>,
 }
 
@@ -43,72 +41,61 @@ pub struct Guess {
     pub is_doubtful: bool,
 }
 
-/// Decodes a file.
+impl Guess {
+    fn of(bytes: &[u8]) -> Self {
+        let valid = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+        let is_control = |byte: &u8| byte.is_ascii_control() && !char::from(*byte).is_whitespace() && *byte != 0;
+        Self {
+            note: "the file is not UTF-8, and was read as Windows-1252: check names that have accents".to_owned(),
+            fault: Fault::line(1 + valid.matches('\n').count() as u64, "it is not UTF-8 text: save the file as UTF-8"),
+            is_doubtful: !valid.is_ascii() || bytes.iter().any(is_control),
+        }
+    }
+}
+
+/// Decodes a file in UTF-8, in UTF-16 with a byte order mark, or in Windows-1252.
 ///
 /// # Errors
-/// The file is empty, is not text, or has bytes that its encoding lacks.
+/// The file is empty, or is not text.
 pub fn decode(bytes: &[u8]) -> Result<Decoded, Fault> {
     if let Some((_, why)) = NO_TEXT.iter().find(|(begins, _)| bytes.starts_with(begins)) {
         return Err(Fault::file(*why));
     }
-    let (good, rest) = bytes.split_at(Encoding::utf8_valid_up_to(bytes));
-    let start = good.iter().rposition(|byte| *byte < b'@').map_or(0, |before| before + 1);
-    let end = good.len() + rest.iter().take(SAMPLE).take_while(|byte| **byte != b'\n').count();
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(&bytes[start..bytes.len().min(end + 1)], end == bytes.len());
-    let declared = declared(bytes).filter(|_| !rest.is_empty());
-    let (text, encoding, has_errors) =
-        declared.unwrap_or(detector.guess(Some(REGION), Utf8Detection::Allow)).decode(bytes);
-
-    let name = encoding.name().replace("windows", "Windows");
-    let not_utf8 = || {
-        let line = 1 + good.iter().filter(|byte| **byte == b'\n').count() as u64;
-        Fault::line(line, "it is not UTF-8 text: save the file as UTF-8")
+    let options = DetectionOptions {
+        cp_isolation: ["utf_8", "utf_16"].into_iter().chain(WESTERN).map(str::to_owned).collect(),
+        // The first encoding that fits wins. Statistics of prose would change `£` and `™` in tables, and so would a `<meta charset>` in a cell.
+        chunk_size: 0,
+        steps: 1,
+        preemptive_behaviour: false,
+        ..DetectionOptions::default()
     };
-    let is_named = declared.is_some() || Encoding::for_bom(bytes).is_some();
-    if has_errors && is_named && encoding != UTF_8 {
-        return Err(Fault::file(format!("it says that it is {name}, and has other characters: save it anew")));
-    }
-    if has_errors {
-        return Err(not_utf8());
-    }
-    if text.chars().take(2).any(|character| character == '\0') {
-        return Err(Fault::file("it is no text, or UTF-16 without a byte order mark: save the file as UTF-8"));
-    }
+    let matches = from_bytes_with(bytes, &options, &NoLogger);
+    let best = matches.best().and_then(|best| Some((best.decoded().ok()?, best.encoding())));
+    let Some((text, encoding)) = best.filter(|(text, _)| !text.chars().take(4).any(|letter| letter == '\0')) else {
+        return Err(Fault::file("it is no text, or UTF-16 that is damaged or has no byte order mark: save it as UTF-8"));
+    };
     if text.trim().is_empty() {
         return Err(Fault::file("the file is empty"));
     }
-    let is_control = |byte: &u8| byte.is_ascii_control() && !char::from(*byte).is_whitespace() && *byte != 0;
-    let guess = (!is_named && encoding != UTF_8).then(|| Guess {
-        note: format!("the file is not UTF-8, and was read as {name}: check names that have accents"),
-        fault: not_utf8(),
-        is_doubtful: !good.is_ascii() || bytes.iter().any(is_control),
-    });
+    let is_declared = || any_specified_encoding(bytes, HEADER).is_some_and(|name| WESTERN.contains(&name));
+    let guess = (WESTERN.contains(&encoding) && !is_declared()).then(|| Guess::of(bytes));
     // Some systems write an accent as a letter of its own: names would differ that look alike.
-    let has_accents = text.chars().any(|character| matches!(character, '\u{300}'..='\u{36f}'));
-    Ok(Decoded { text: if has_accents { text.nfc().collect() } else { text.into_owned() }, guess })
+    let has_accents = text.chars().any(|letter| matches!(letter, '\u{300}'..='\u{36f}'));
+    Ok(Decoded { text: if has_accents { text.nfc().collect() } else { text.to_owned() }, guess })
 }
 
-/// The text of a file whose encoding needs no guess.
-pub(crate) fn text(bytes: Vec<u8>) -> Result<String, Fault> {
-    let Decoded { text, guess } = decode(&bytes)?;
+/// Like [`decode`], for readers that need every letter right.
+///
+/// # Errors
+/// The file is empty or not text, or its encoding was guessed.
+pub fn text(bytes: &[u8]) -> Result<String, Fault> {
+    let Decoded { text, guess } = decode(bytes)?;
     guess.map_or(Ok(text), |guess| Err(guess.fault))
-}
-
-/// The encoding that an XML declaration or the header of an OFX file names.
-fn declared(bytes: &[u8]) -> Option<&'static Encoding> {
-    let header = String::from_utf8_lossy(&bytes[..bytes.len().min(HEADER)]);
-    if let Some((_, rest)) = header.split_once("encoding=") {
-        return Encoding::for_label(rest.split(['"', '\'']).nth(1)?.as_bytes());
-    }
-    let label = header.split_once("CHARSET:")?.1.lines().next()?.trim();
-    // OFX names Windows' code pages by their number alone.
-    Encoding::for_label(label.as_bytes()).or_else(|| Encoding::for_label(format!("windows-{label}").as_bytes()))
 }
 
 #[cfg(test)]
 mod tests {
-    use encoding_rs::{SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
+    use charset_norm::codecs::encode;
 
     use super::*;
 
@@ -122,38 +109,46 @@ mod tests {
             &utf16(u16::to_be_bytes),
             "Co\u{302}me".as_bytes(),
             "<?xml encoding='ISO-8859-1'?>Côme".as_bytes(),
-            b"<?xml encoding=\"macintosh\"?>C\x99me",
+            b"<?xml encoding=\"ISO-8859-1\"?>C\xf4me",
             b"OFXHEADER:100\r\nENCODING:USASCII\r\nCHARSET:1252\r\n\r\n<OFX>C\xf4me",
         ] {
-            assert_eq!(text(bytes.to_vec()).unwrap().rsplit('>').next(), Some("Côme"), "{bytes:?}");
+            assert_eq!(text(bytes).unwrap().rsplit('>').next(), Some("Côme"), "{bytes:?}");
         }
     }
 
     #[test]
-    fn code_pages_keep_their_letters_and_signs_in_short_and_long_tables() {
-        let western = ["£5.00", "5 €", "ü", "Café", "Øl", "naïve", "Œuf", "½ pint"].map(|cell| (WINDOWS_1252, cell));
-        for (encoding, cell) in western.into_iter().chain([(WINDOWS_1251, "Чай зелёный"), (SHIFT_JIS, "東京都の緑茶")])
-        {
-            for rows in [1, 1_000] {
-                let table = format!("sku,name{}", format!("\nA,{cell}").repeat(rows));
-                let Decoded { text, guess } = decode(&encoding.encode(&table).0).unwrap();
-                assert!(text == table && !guess.unwrap().is_doubtful, "{rows} of {cell}");
+    fn letters_and_signs_are_kept_in_short_and_long_tables() {
+        for cell in ["£5.00", "5 €", "ü", "Café", "Øl", "naïve", "Œuf", "½ pint", "Mug™", "Acme®", "20°"] {
+            for (plain, rows) in [(0, 1), (0, 1_000), (10_000, 1)] {
+                let table = format!("sku,name{}{}", "\nA,B".repeat(plain), format!("\nA,{cell}").repeat(rows));
+                assert_eq!(text(table.as_bytes()).as_ref(), Ok(&table), "{rows} of {cell} in UTF-8");
+                let Decoded { text, guess } = decode(&encode(&table, "cp1252").unwrap()).unwrap();
+                assert!(text == table && !guess.unwrap().is_doubtful, "{rows} of {cell} in Windows-1252");
             }
         }
     }
 
     #[test]
+    fn control_bytes_of_x12_and_mt940_are_text() {
+        assert_eq!(text(b"\x01ISA\x1d00\x1c").unwrap(), "\x01ISA\x1d00\x1c");
+        assert!(decode(b"\x01:20:M\x81ller\x03").unwrap().guess.unwrap().is_doubtful);
+    }
+
+    #[test]
     fn bytes_that_are_no_text_are_refused_with_the_way_out() {
+        let not_utf8 = "line 2: it is not UTF-8 text: save the file as UTF-8";
+        let no_text = "it is no text, or UTF-16 that is damaged or has no byte order mark: save it as UTF-8";
         for (bytes, wrong) in [
             (&b""[..], "the file is empty"),
             (b"\xef\xbb\xbf \r\n", "the file is empty"),
-            (b"name\nC\xf4me\n", "line 2: it is not UTF-8 text: save the file as UTF-8"),
-            (b"<?xml encoding='UTF-8'?>\nC\xf4me", "line 2: it is not UTF-8 text: save the file as UTF-8"),
-            (b"\xff\xfen\0a", "it says that it is UTF-16LE, and has other characters: save it anew"),
-            (b"n\0a\0", "it is no text, or UTF-16 without a byte order mark: save the file as UTF-8"),
+            (b"name\nC\xf4me\n", not_utf8),
+            (b"<?xml encoding='UTF-8'?>\nC\xf4me", not_utf8),
+            (b"<?xml encoding='windows-1250'?>\n\xe8aj", not_utf8),
+            (b"\xff\xfen\0a", no_text),
+            (b"n\0a\0", no_text),
             (b"%PDF-1.7", "it is a PDF document: export the table that it was made from"),
         ] {
-            assert_eq!(text(bytes.to_vec()).unwrap_err().to_string(), wrong);
+            assert_eq!(text(bytes).unwrap_err().to_string(), wrong);
         }
     }
 }

@@ -24,7 +24,7 @@ pub struct Documents {
 /// # Errors
 /// The fault with its line.
 pub fn document<T: DeserializeOwned>(bytes: Vec<u8>) -> Result<T, Fault> {
-    let text = decode::text(bytes)?;
+    let text = decode::text(&bytes)?;
     if !is_json(&text) {
         // TOML knows no lines that end as those of old Macs.
         let text = if text.contains('\n') { text } else { text.replace('\r', "\n") };
@@ -45,7 +45,7 @@ pub fn document<T: DeserializeOwned>(bytes: Vec<u8>) -> Result<T, Fault> {
 /// # Errors
 /// Every JSON syntax error, with its line.
 pub fn documents(bytes: Vec<u8>) -> Result<Documents, Faults> {
-    Documents::split(decode::text(bytes)?)
+    Documents::split(decode::text(&bytes)?)
 }
 
 /// Whether a text is JSON. A TOML table also begins with `[`, but never with `[{`.

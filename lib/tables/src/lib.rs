@@ -43,7 +43,7 @@ mod workbook;
 pub use allowance::Allowance;
 pub use bad_rows::BAD_ROWS_BEGIN;
 pub use date::DateOrder;
-pub use decode::{Decoded, Guess, decode};
+pub use decode::{Decoded, Guess, decode, text};
 pub use document::{CountryCode, Day, Documents, document, documents, whole};
 pub use fault::{Fault, Faults};
 pub use marked::{csv_field, from_csv};

@@ -172,7 +172,7 @@ impl Scenario {
     pub fn named(name: &str) -> anyhow::Result<Self> {
         let text = match BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
             Some((_, text)) => (*text).to_owned(),
-            None => std::fs::read_to_string(Path::new(name)).with_context(|| {
+            None => stockmesh_service::files::text(Path::new(name)).with_context(|| {
                 let known: Vec<&str> = BUILT_IN.iter().map(|(name, _)| *name).collect();
                 format!("{name} is no file that can be read, and no scenario of the program ({})", known.join(", "))
             })?,

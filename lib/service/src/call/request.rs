@@ -31,9 +31,9 @@ pub(super) fn load_json(source: &str) -> Result<Value, Failure> {
     if bytes.len() > MAX_JSON_BYTES {
         return Err(Failure::Usage(format!("--json has more than {MAX_JSON_BYTES} bytes: split the request")));
     }
-    // Editors on Windows begin a file with a byte order mark.
-    serde_json::from_slice(bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes))
-        .map_err(|error| Failure::Usage(format!("--json takes JSON, @FILE or -: {error}")))
+    let wrong = |why: String| Failure::Usage(format!("--json takes JSON, @FILE or -: {why}"));
+    let text = stockmesh_tables::text(&bytes).map_err(|fault| wrong(fault.to_string()))?;
+    serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))
 }
 
 /// Builds a message. A flag replaces the same field of `json`; a list is replaced whole.
