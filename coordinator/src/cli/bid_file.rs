@@ -1,69 +1,104 @@
-//! Bid prices from a table. All prices are checked before any is set.
+//! `bid-price import`: sets the bid prices of a table.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 
+use stockmesh_imports::pipeline::{Booking, Import, Importer, Plan, TableFlags, element_of};
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::{BidPrice, NetworkDataProblem, SetBidPricesRequest};
-use stockmesh_service::files::{self, FileError};
-use stockmesh_tables::{Columns, Fault, Faults, Row};
+use stockmesh_service::files::FileError;
+use stockmesh_service::request::new_request_id;
+use stockmesh_sheets::{Options, Sheet};
+use stockmesh_tables::{Fault, Faults, Field, Opened, Schema};
 
-use super::network::AT_ONCE;
 use super::order_file::key;
 use super::{Asking, CliError, call};
 
-const FILE: Columns =
-    Columns { needed: &["item", "node", "price_minor"], optional: &[], numbers: &["price_minor"], dates: &[] };
+const FIELDS: &[Field] = &[
+    Field::text("item", "").required(),
+    Field::text("node", "").required(),
+    Field::number("price_minor", "").required(),
+];
+/// Prices per request.
+const AT_ONCE: usize = 5_000;
 
-/// A price with its line number.
-type Priced = (u64, BidPrice);
+#[derive(clap::Args, Debug)]
+pub(super) struct ImportArgs {
+    /// The file
+    file: PathBuf,
+    /// List all problems in the file, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Remove all prices that are not in the file
+    #[arg(long, conflicts_with = "skip_bad_rows")]
+    replace: bool,
+    /// With --replace, accept a file without rows, which removes all prices
+    #[arg(long, requires = "replace")]
+    allow_empty: bool,
+    #[command(flatten)]
+    table: TableFlags,
+}
 
-/// Reads a row. Each pair of item and node may appear once.
-fn price(row: &Row<'_>, seen: &mut BTreeMap<(String, String), u64>) -> Priced {
-    let (item, node) = (row.must("item", row.code("item")), row.must("node", row.node("node")));
-    if let Some(before) = seen.insert((item.clone(), node.clone()), row.line()).filter(|_| !item.is_empty()) {
-        row.wrong("", format!("the price of {item} at {node} stands in line {before} as well"));
+/// The requests that set prices, without their ids. Only the first one replaces; it may be empty, and then takes all prices away.
+pub(super) fn requests(prices: &[BidPrice], replace: bool) -> impl Iterator<Item = SetBidPricesRequest> {
+    let parts = prices.chunks(AT_ONCE).chain((replace && prices.is_empty()).then_some(prices)).enumerate();
+    parts.map(move |(at, part)| SetBidPricesRequest {
+        prices: part.to_vec(),
+        replace: replace && at == 0,
+        ..SetBidPricesRequest::default()
+    })
+}
+
+fn read(opened: Opened, options: Options) -> Result<Sheet<BidPrice>, Faults> {
+    let mut sheet = Sheet::read(Schema::new(FIELDS, &options.choices)?.read(opened)?, |row| {
+        let (item, node) = (row.must("item", row.code("item")), row.must("node", row.node("node")));
+        let price_minor = row.must("price_minor", row.whole("price_minor"));
+        (format!("the price of {item} at {node}"), Some(BidPrice { stock_key: Some(key(&item)), node, price_minor }))
+    });
+    sheet.refuse_doubled();
+    sheet.without_unread_columns()
+}
+
+struct Bids<'a> {
+    asking: &'a Asking,
+    replace: bool,
+}
+
+impl Importer for Bids<'_> {
+    type Row = BidPrice;
+    type Request = SetBidPricesRequest;
+    const UNIT: &'static str = "prices";
+
+    async fn check(&self, sheet: &Sheet<BidPrice>) -> Result<(Plan<SetBidPricesRequest>, Vec<Fault>), CliError> {
+        let (prices, mut faults): (Vec<BidPrice>, _) =
+            (sheet.rows.iter().map(|(_, price)| price.clone()).collect(), Vec::new());
+        for (request, rows) in requests(&prices, false).zip(sheet.rows.chunks(AT_ONCE)) {
+            let request = SetBidPricesRequest { validate_only: true, ..request };
+            let problems = call!(self.asking, NetworkDataServiceClient, set_bid_prices, request)?.problems;
+            for NetworkDataProblem { field, reason, message } in problems {
+                let (at, below) = element_of(&field, "prices").unwrap_or((usize::MAX, ""));
+                let column = if ["node", "price_minor"].contains(&below) { below } else { "item" };
+                faults.push(sheet.fault(rows.get(at).map_or(0, |row| row.0), column, format!("{message} [{reason}]")));
+            }
+        }
+        let steps = requests(&prices, self.replace).map(|request| vec![(request.prices.len(), request)]);
+        Ok((Plan::new(steps.collect()), faults))
     }
-    let price_minor = row.must("price_minor", row.whole("price_minor"));
-    (row.line(), BidPrice { stock_key: Some(key(&item)), node, price_minor })
+
+    async fn book(&self, request: SetBidPricesRequest) -> Result<Booking, CliError> {
+        let request = SetBidPricesRequest { request_id: new_request_id(), ..request };
+        call!(self.asking, NetworkDataServiceClient, set_bid_prices, request)?;
+        Ok(Booking::Done)
+    }
 }
 
-/// Maps a problem in a request to its line in the file: `prices[3].stock_key.item` means the item of the fourth price.
-fn fault(prices: &[Priced], problem: NetworkDataProblem) -> Fault {
-    let NetworkDataProblem { field, reason, message } = problem;
-    let place = field.strip_prefix("prices[").and_then(|rest| rest.split_once(']'));
-    let line = place.and_then(|(n, _)| prices.get(n.parse::<usize>().ok()?)).map_or(0, |(line, _)| *line);
-    let column = match place.map_or("", |(_, of)| of) {
-        ".node" => "node",
-        ".price_minor" => "price_minor",
-        _ => "item",
-    };
-    Fault { line, column: column.to_owned(), message: format!("{message} [{reason}]") }
-}
-
-/// Reads a file's prices, and returns them if the service finds no problem.
-pub(super) async fn read(asking: &Asking, path: &Path, needs_rows: bool) -> Result<Vec<BidPrice>, CliError> {
-    let mut seen = BTreeMap::new();
-    let prices = files::rows(path, &FILE, |row| price(row, &mut seen))?;
-    if prices.is_empty() && needs_rows {
+pub(super) async fn import(asking: &Asking, args: &ImportArgs) -> Result<(), CliError> {
+    let import = Import { path: &args.file, flags: &args.table, dry_run: args.dry_run, output: asking.output };
+    let sheet = import.read(read)?;
+    if sheet.matched.table.is_empty() && args.replace && !args.allow_empty {
         let why = "it has no rows, and would take all prices away: --allow-empty does that";
-        return Err(FileError::wrong(path, why).into());
+        return Err(FileError::wrong(&args.file, why).into());
     }
-    let mut faults = Vec::new();
-    for some in prices.chunks(AT_ONCE) {
-        // Without a request id: a service that does not know of checks refuses it.
-        let request = SetBidPricesRequest {
-            prices: some.iter().map(|(_, price)| price.clone()).collect(),
-            validate_only: true,
-            ..SetBidPricesRequest::default()
-        };
-        let problems = call!(asking, NetworkDataServiceClient, set_bid_prices, request)?.problems;
-        faults.extend(problems.into_iter().map(|problem| fault(some, problem)));
-    }
-    if !faults.is_empty() {
-        return Err(FileError::wrong(path, Faults(faults)).into());
-    }
-    Ok(prices.into_iter().map(|(_, price)| price).collect())
+    import.run(&Bids { asking, replace: args.replace }, sheet).await
 }
 
 #[cfg(test)]
@@ -72,30 +107,17 @@ mod tests {
 
     #[test]
     fn prices_are_the_same_however_they_were_saved() {
-        let read = |file: Vec<u8>| {
-            let mut seen = BTreeMap::new();
-            let table = FILE.read(file).map_err(|faults| faults.to_string())?;
-            let prices = table.rows(|row| price(row, &mut seen).1).map_err(|faults| faults.to_string())?;
-            Ok::<_, String>(prices)
+        let prices = |file: Vec<u8>| {
+            let sheet = read(Opened::read(file).unwrap(), Options::default()).map_err(|faults| faults.to_string())?;
+            let prices: Vec<BidPrice> = sheet.rows.into_iter().map(|(_, price)| price).collect();
+            if sheet.faults.is_empty() { Ok(prices) } else { Err(Faults(sheet.faults).to_string()) }
         };
         let sample = "item,node,price_minor\nMUG-1,dc-1,1200\n00451,DC-1,-35\nMUG-1,store-1,7\n";
-        assert_eq!(read(sample.into()).unwrap()[1].price_minor, -35);
-        assert!(stockmesh_tables::again::hold(sample, &FILE, read) > 100);
-        let twice = read("item,node,price_minor\nA,dc-1,1\nA,DC-1,2\n".into()).unwrap_err();
-        assert_eq!(twice, "line 3: the price of A at dc-1 stands in line 2 as well");
-    }
-
-    #[test]
-    fn what_the_service_refuses_stands_on_its_line() {
-        let prices = [(2, BidPrice::default()), (7, BidPrice::default())];
-        for (field, told) in [
-            ("prices[1].node", "line 7, node: no [WHY]"),
-            ("prices[0].stock_key.item", "line 2, item: no [WHY]"),
-            ("prices[0].stock_key", "line 2, item: no [WHY]"),
-            ("prices[1].price_minor", "line 7, price_minor: no [WHY]"),
-        ] {
-            let problem = NetworkDataProblem { field: field.into(), reason: "WHY".into(), message: "no".into() };
-            assert_eq!(fault(&prices, problem).to_string(), told);
-        }
+        assert_eq!(prices(sample.into()).unwrap()[1].price_minor, -35);
+        assert!(stockmesh_tables::again::hold_fields(sample, FIELDS, prices) > 100);
+        let twice = prices("item,node,price_minor\nA,dc-1,1\nA,DC-1,2\n".into()).unwrap_err();
+        assert!(twice.contains("line 3, item: the price of A at dc-1 stands in line 2 as well"), "{twice}");
+        let unknown = prices("item,node,price_minor,colour\nA,dc-1,1,red\n".into()).unwrap_err();
+        assert!(unknown.contains("columns that are not known: colour"), "{unknown}");
     }
 }

@@ -1,18 +1,15 @@
 //! `item import`: applies the rows of a file to the catalog. Everything is checked before anything changes.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use stockmesh_imports::pipeline::{Booking, Change, Import, Importer, Plan, TableFlags, element_of};
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{Item, ItemProblem, UpdateItemsRequest};
-use stockmesh_service::files::{self, FileError};
-use stockmesh_service::hint;
-use stockmesh_service::output::{Table, print};
+use stockmesh_service::files::FileError;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::field_of;
-use stockmesh_service::table_import::{self, TableFlags};
 use stockmesh_sheets::items::{self, ItemRow};
 use stockmesh_sheets::{Options, Sheet};
 use stockmesh_tables::{Fault, Faults};
@@ -54,7 +51,7 @@ pub(super) struct ImportArgs {
     /// Refuse items that do not exist yet
     #[arg(long)]
     existing_only: bool,
-    /// Weight of new items whose row has none [default: 500 where it is 0; an empty weight is refused]
+    /// Weight of new items whose row has none, or 0 [default: such a row is bad]
     #[arg(long, value_name = "GRAMS", value_parser = clap::value_parser!(i64).range(1..))]
     weight: Option<i64>,
     /// In a Shopify export: make a SKU of handle and options for each variant without a usable one of its own
@@ -66,49 +63,6 @@ pub(super) struct ImportArgs {
 
 /// Items per request.
 const AT_ONCE: usize = 1_000;
-/// Most changes listed; the rest are only counted.
-const LISTED: usize = 1_000;
-
-/// A problem with a row, found in the file or by the service.
-struct Problem {
-    line: u64,
-    item: String,
-    reason: String,
-    field: String,
-    message: String,
-}
-
-/// Old and new value of an item.
-struct Changed {
-    item: String,
-    field: String,
-    from: Value,
-    to: Value,
-}
-
-/// Changes. Only as many are kept as will be listed.
-#[derive(Default)]
-struct Changes {
-    listed: Vec<Changed>,
-    more: usize,
-}
-
-impl Changes {
-    fn add(&mut self, mut changes: Vec<Changed>) {
-        let room = LISTED - self.listed.len();
-        self.more += changes.len().saturating_sub(room);
-        changes.truncate(room);
-        self.listed.append(&mut changes);
-    }
-}
-
-/// Effect of requests, planned or done.
-#[derive(Default)]
-struct Counts {
-    created: u32,
-    updated: u32,
-    unchanged: u32,
-}
 
 fn values(item: &Item) -> Vec<(String, Value)> {
     let attributes = json::attributes(&item.attributes.clone().unwrap_or_default());
@@ -122,9 +76,9 @@ fn values(item: &Item) -> Vec<(String, Value)> {
     values
 }
 
-fn changes(known: &Item, item: &Item) -> Vec<Changed> {
+fn changes(known: &Item, item: &Item) -> Vec<Change> {
     let both = values(known).into_iter().zip(values(item)).filter(|((_, from), (_, to))| from != to);
-    both.map(|((field, from), (_, to))| Changed { item: item.item.clone(), field, from, to }).collect()
+    both.map(|((field, from), (_, to))| Change { item: item.item.clone(), field, from, to }).collect()
 }
 
 /// A copy of the item without its references to `others`.
@@ -140,77 +94,104 @@ fn without(item: &Item, others: &BTreeSet<&str>) -> Item {
 /// Adds the item's name to a refusal. The service identifies the item by its position in a request, which users don't see.
 fn naming_item(status: &Status, items: &[Item]) -> Status {
     let field = field_of(status).unwrap_or_default();
-    let place = field.strip_prefix("items[").and_then(|rest| rest.split_once(']')?.0.parse::<usize>().ok());
-    let Some(item) = place.and_then(|place| items.get(place)) else { return status.clone() };
+    let Some(item) = element_of(&field, "items").and_then(|(at, _)| items.get(at)) else { return status.clone() };
     let message = format!("item {}: {}", item.item, status.message());
     Status::with_details(status.code(), message, status.details().to_vec().into())
 }
 
-/// Sends items to the service, to be checked or stored.
-async fn send(
-    asking: &Asking,
-    requests: &[Vec<Item>],
-    allow_missing: bool,
-    validate_only: bool,
-) -> Result<(Counts, Vec<ItemProblem>), CliError> {
-    let (mut counts, mut problems) = (Counts::default(), Vec::new());
-    // A check creates nothing: what items name of earlier requests is not there, and would be.
-    let mut earlier = BTreeSet::new();
-    for request in requests {
-        // Nor are those beside them, where only what they name is looked at again.
-        earlier.extend(request.iter().map(|item| item.item.as_str()));
-        let mut some = Cow::Borrowed(request.as_slice());
-        while !some.is_empty() {
-            let items = some.to_vec();
-            let request = UpdateItemsRequest {
-                request_id: new_request_id(),
-                items,
-                allow_missing,
-                validate_only,
-                ..Default::default()
-            };
-            let response = call!(asking, ItemServiceClient, update_items, request);
-            let response = response.map_err(|status| naming_item(&status, &some))?;
-            counts.updated += response.updated;
-            counts.created += response.created;
-            counts.unchanged += response.unchanged;
-            let given: BTreeMap<&str, &Item> = some.iter().map(|item| (item.item.as_str(), item)).collect();
-            let mut again: BTreeMap<String, Item> = BTreeMap::new();
-            for problem in response.problems {
-                let lacks = problem.reason == Reason::UnknownItem.code() && problem.field.contains("attributes");
-                let given = given.get(problem.item.as_str()).copied().filter(|_| lacks);
-                match given.map(|item| (item, without(item, &earlier))).filter(|(item, rest)| *item != rest) {
-                    Some((_, rest)) => _ = again.insert(problem.item, rest),
-                    None => problems.push(problem),
-                }
-            }
-            some = Cow::Owned(again.into_values().collect());
-        }
-    }
-    Ok((counts, problems))
-}
-
 /// The file column for a request's field path: `scan_codes` for `items[3].attributes.scan_codes[0].code`.
 fn column_of(field: &str) -> &str {
-    let in_item = field.split_once("].").map_or(field, |(_, rest)| rest);
-    let column = in_item.strip_prefix("attributes.").unwrap_or(in_item);
-    column.split(['[', '.']).next().unwrap_or_default()
+    let below = element_of(field, "items").map_or(field, |(_, below)| below);
+    below.trim_start_matches("attributes.").split(['[', '.']).next().unwrap_or_default()
 }
 
-fn of_row(fault: Fault) -> Problem {
-    let Fault { line, column, message } = fault;
-    Problem { line, item: String::new(), reason: "INVALID_ROW".to_owned(), field: column, message }
+struct Items<'a> {
+    asking: &'a Asking,
+    /// The catalog's items of the file.
+    known: BTreeMap<String, Item>,
+    allow_missing: bool,
 }
 
-fn read(path: &Path, options: &Options) -> Result<Sheet<ItemRow>, FileError> {
-    items::read(files::opened(path)?, options).map_err(|faults| table_import::refused(path, &faults))
+impl Items<'_> {
+    async fn update(&self, items: &[Item], validate_only: bool) -> Result<Vec<ItemProblem>, CliError> {
+        let request = UpdateItemsRequest {
+            request_id: new_request_id(),
+            items: items.to_vec(),
+            allow_missing: self.allow_missing,
+            validate_only,
+            ..Default::default()
+        };
+        let response = call!(self.asking, ItemServiceClient, update_items, request);
+        Ok(response.map_err(|status| naming_item(&status, items))?.problems)
+    }
+
+    /// A validation creates nothing, so the service lacks the items of earlier requests. An item that names one is validated again without it.
+    async fn validate(&self, requests: &[Vec<Item>]) -> Result<Vec<ItemProblem>, CliError> {
+        let (mut problems, mut earlier) = (Vec::new(), BTreeSet::new());
+        for request in requests {
+            earlier.extend(request.iter().map(|item| item.item.as_str()));
+            let mut items = request.clone();
+            while !items.is_empty() {
+                let mut again = BTreeMap::new();
+                for problem in self.update(&items, true).await? {
+                    let lacks = problem.reason == Reason::UnknownItem.code() && problem.field.contains("attributes");
+                    let given = items.iter().find(|item| lacks && item.item == problem.item);
+                    match given.map(|item| without(item, &earlier)).filter(|rest| Some(rest) != given) {
+                        Some(rest) => _ = again.insert(problem.item, rest),
+                        None => problems.push(problem),
+                    }
+                }
+                items = again.into_values().collect();
+            }
+        }
+        Ok(problems)
+    }
+}
+
+impl Importer for Items<'_> {
+    type Row = ItemRow;
+    type Request = Vec<Item>;
+    const UNIT: &'static str = "items";
+
+    async fn check(&self, sheet: &Sheet<ItemRow>) -> Result<(Plan<Vec<Item>>, Vec<Fault>), CliError> {
+        let (mut plan, mut items, mut alike) = (Plan::new(Vec::new()), Vec::new(), BTreeSet::new());
+        for (_, row) in &sheet.rows {
+            let known = self.known.get(&row.item);
+            let item = row.clone().onto(known);
+            match known.map(|known| changes(known, &item)) {
+                Some(changes) if changes.is_empty() => _ = alike.insert(row.item.as_str()),
+                Some(changes) => {
+                    plan.updated += 1;
+                    plan.changes.extend(changes);
+                }
+                None => {}
+            }
+            // The service compares a row's version even if nothing changes.
+            items.extend((row.version.is_some() || !alike.contains(row.item.as_str())).then_some(item));
+        }
+        let requests = requests(items, AT_ONCE);
+        let lines: BTreeMap<&str, u64> = sheet.rows.iter().map(|(line, row)| (row.item.as_str(), *line)).collect();
+        let fault = |ItemProblem { item, reason, field, message }| {
+            let is_barcode = column_of(&field) == "scan_codes" && sheet.matched.heading_of("scan_codes").is_none();
+            let column = if is_barcode { "barcode" } else { column_of(&field) };
+            sheet.fault(lines.get(item.as_str()).copied().unwrap_or(0), column, format!("{message} [{reason}]"))
+        };
+        let faults = self.validate(&requests).await?.into_iter().map(fault).collect();
+        let step =
+            |items: Vec<Item>| vec![(items.iter().filter(|item| !alike.contains(item.item.as_str())).count(), items)];
+        Ok((Plan { steps: requests.into_iter().map(step).collect(), unchanged: alike.len(), ..plan }, faults))
+    }
+
+    async fn book(&self, items: Vec<Item>) -> Result<Booking, CliError> {
+        self.update(&items, false).await.map(|_| Booking::Done)
+    }
 }
 
 /// The items of a file, for `item create`.
-pub(super) fn new_items(path: &Path) -> Result<Vec<Item>, FileError> {
-    let mut sheet = read(path, &Options::default())?;
+pub(super) fn new_items(asking: &Asking, path: &Path) -> Result<Vec<Item>, FileError> {
+    let import = Import { path, flags: &TableFlags::default(), dry_run: false, output: asking.output };
+    let mut sheet = import.read(|opened, options| items::read(opened, &options))?;
     sheet.weigh(|_| true, None, "`item import --weight`");
-    table_import::tell(path, &sheet.matched);
     if !sheet.faults.is_empty() {
         return Err(FileError::wrong(path, Faults(sheet.faults)));
     }
@@ -218,117 +199,13 @@ pub(super) fn new_items(path: &Path) -> Result<Vec<Item>, FileError> {
 }
 
 pub(super) async fn import(asking: &Asking, args: &ImportArgs) -> Result<(), CliError> {
-    let ImportArgs { file: path, dry_run, existing_only, weight, make_skus, table: flags } = args;
-    let mut sheet = read(path, &Options { choices: flags.choices(), make_skus: *make_skus, ..Options::default() })?;
+    let import = Import { path: &args.file, flags: &args.table, dry_run: args.dry_run, output: asking.output };
+    let mut sheet =
+        import.read(|opened, options| items::read(opened, &Options { make_skus: args.make_skus, ..options }))?;
     sheet.refuse_doubled();
     let known = lookup::items(asking, &sheet.rows.iter().map(|(_, row)| row.item.as_str()).collect()).await?;
-    sheet.weigh(|item| !known.contains_key(item), *weight, "--weight");
-    table_import::tell(path, &sheet.matched);
-    let mut problems: Vec<Problem> = sheet.faults.into_iter().map(of_row).collect();
-    let (mut items, mut lines, mut alike) = (Vec::new(), BTreeMap::new(), 0);
-    for (line, row) in sheet.rows {
-        let (before, is_versioned) = (known.get(&row.item), row.version.is_some());
-        let item = row.onto(before);
-        if !is_versioned && before.is_some_and(|before| changes(before, &item).is_empty()) {
-            alike += 1;
-        } else {
-            lines.insert(item.item.clone(), line);
-            items.push(item);
-        }
-    }
-    let mut batches = requests(items, AT_ONCE);
-    // A kit or substitute may name an item that was just skipped, so the rest is checked again.
-    let mut counts = loop {
-        let (counts, refused) = send(asking, &batches, !existing_only, true).await?;
-        let names: BTreeSet<String> = refused.iter().map(|problem| problem.item.clone()).collect();
-        problems.extend(refused.into_iter().map(|ItemProblem { item, reason, field, message }| Problem {
-            line: lines.get(&item).copied().unwrap_or(0),
-            item,
-            reason,
-            field: column_of(&field).to_owned(),
-            message,
-        }));
-        if !flags.skips() || !batches.iter().flatten().any(|item| names.contains(&item.item)) {
-            break counts;
-        }
-        batches = requests(batches.into_iter().flatten().filter(|item| !names.contains(&item.item)).collect(), AT_ONCE);
-    };
-    problems.sort_by_key(|problem| problem.line);
-    let mut changed = Changes::default();
-    for item in batches.iter().flatten() {
-        changed.add(known.get(&item.item).map(|before| changes(before, item)).unwrap_or_default());
-    }
-    drop(known);
-    let fault = |Problem { line, field, message, .. }: &Problem| {
-        let heading = |field: &str| sheet.matched.heading_of(field);
-        let heading = heading(field).or_else(|| heading("barcode").filter(|_| field == "scan_codes"));
-        Fault { line: *line, column: heading.unwrap_or(field).to_owned(), message: message.clone() }
-    };
-    flags.write_bad_rows(path, &sheet.matched.table, &problems.iter().map(fault).collect::<Vec<_>>())?;
-    let has_good_rows = alike > 0 || batches.iter().any(|batch| !batch.is_empty());
-    let is_accepted = problems.is_empty() || (flags.skips() && has_good_rows);
-    if is_accepted && !dry_run {
-        let sent = send(asking, &batches, !existing_only, false).await;
-        if sent.is_err() {
-            hint!("some items may be changed already: the same file again changes the others");
-        }
-        counts = sent?.0;
-    }
-    counts.unchanged += alike;
-    show(asking, (*dry_run, is_accepted), &counts, &changed, &problems);
-    if is_accepted {
-        return Ok(());
-    }
-    let (count, name) = (problems.len(), path.display());
-    let way_out = if flags.skips() || !has_good_rows { "" } else { ". --skip-bad-rows FILE imports the other rows" };
-    Err(CliError::Usage(format!("{count} problems in {name}: nothing was changed{way_out}")))
-}
-
-fn show(
-    asking: &Asking,
-    (dry_run, is_accepted): (bool, bool),
-    counts: &Counts,
-    changed: &Changes,
-    problems: &[Problem],
-) {
-    let Counts { created, updated, unchanged } = counts;
-    let columns: &[&str] = if problems.is_empty() { &["what", "items"] } else { &["what", "items", "what is wrong"] };
-    let mut table = Table::new(columns);
-    let mut push = |mut cells: Vec<String>| {
-        cells.resize(columns.len(), String::new());
-        table.push(cells);
-    };
-    let verb = if dry_run || !is_accepted { "would be " } else { "" };
-    for (what, count) in [("created", created), ("changed", updated), ("alike already", unchanged)] {
-        push(vec![format!("{verb}{what}"), count.to_string()]);
-    }
-    let Changes { listed: changed, more } = changed;
-    for Changed { item, field, from, to } in changed {
-        push(vec![format!("{item} {field}"), format!("{from} becomes {to}")]);
-    }
-    if *more > 0 {
-        push(vec!["more values that change".to_owned(), more.to_string()]);
-    }
-    for Problem { line, item, reason, field, message } in problems {
-        let place: Vec<&str> = [item.as_str(), field].into_iter().filter(|word| !word.is_empty()).collect();
-        push(vec![format!("line {line}: {}", place.join(" ")), String::new(), format!("{message} [{reason}]")]);
-    }
-    let wrong = problems.iter().map(|Problem { line, item, reason, field, message }| {
-        json!({ "line": line, "item": item, "reason": reason, "field": field, "message": message })
-    });
-    let listed = changed
-        .iter()
-        .map(|Changed { item, field, from, to }| json!({ "item": item, "field": field, "from": from, "to": to }));
-    let all = json!({
-        "dry_run": dry_run,
-        "created": created,
-        "updated": updated,
-        "unchanged": unchanged,
-        "changes": listed.collect::<Vec<_>>(),
-        "more_changes": more,
-        "problems": wrong.collect::<Vec<_>>(),
-    });
-    print(asking.output, &table, &all);
+    sheet.weigh(|item| !known.contains_key(item), args.weight, "--weight");
+    import.run(&Items { asking, known, allow_missing: !args.existing_only }, sheet).await
 }
 
 #[cfg(test)]
@@ -361,19 +238,6 @@ mod tests {
         assert_eq!(told, ["weight_grams 350 360", "track_lots false true"]);
         let empty = Item { attributes: Some(ItemAttributes::default()), ..known.clone() };
         assert!(changes(&known, &empty).is_empty());
-    }
-
-    #[test]
-    fn changes_beyond_those_that_are_listed_are_counted() {
-        let some = |count| -> Vec<Changed> {
-            let change = |_| Changed { item: String::new(), field: String::new(), from: Value::Null, to: Value::Null };
-            (0..count).map(change).collect()
-        };
-        let mut changes = Changes::default();
-        for count in [3, LISTED - 5, 4, 2] {
-            changes.add(some(count));
-        }
-        assert_eq!((changes.listed.len(), changes.more), (LISTED, 4));
     }
 
     #[test]

@@ -139,7 +139,7 @@ pub(super) async fn run_item(asking: &Asking, command: ItemCommand) -> Result<()
         ItemCommand::Create { item, description, weight_grams, file } => {
             let items = match (item, file) {
                 (Some(item), _) => vec![Item { item, description, weight_grams, ..Item::default() }],
-                (None, Some(path)) => super::item_import::new_items(&path)?,
+                (None, Some(path)) => super::item_import::new_items(asking, &path)?,
                 // clap asks for one of them.
                 (None, None) => Vec::new(),
             };

@@ -20,9 +20,6 @@ use super::network_file::{FORMAT, File};
 use super::network_import::Import;
 use super::{Asking, CliError, bid_file, call, json};
 
-/// Prices per request.
-pub(super) const AT_ONCE: usize = 5_000;
-
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum NetworkCommand {
     /// Replace calendars, carriers, sites, channels, profiles and rules from a file, and list the changes
@@ -75,19 +72,7 @@ pub(super) enum ProfileCommand {
 pub(super) enum BidCommand {
     /// Set the value of units to later orders, from a table (item, node, price_minor). 0 removes a price. A negative price is the value that a unit
     /// loses to markdowns by staying
-    Import {
-        /// The file
-        file: PathBuf,
-        /// List all problems in the file, and change nothing
-        #[arg(long)]
-        dry_run: bool,
-        /// Remove all prices that are not in the file
-        #[arg(long)]
-        replace: bool,
-        /// With --replace, accept a file without rows, which removes all prices
-        #[arg(long, requires = "replace")]
-        allow_empty: bool,
-    },
+    Import(bid_file::ImportArgs),
     /// Estimate the value of scarce units, from free units and a sample of the orders expected until the next delivery
     Propose {
         /// Sample orders, one JSON order per line, as for `order place-many`
@@ -249,16 +234,7 @@ fn totals_json(of: &SourcingTotals) -> serde_json::Value {
 
 pub(super) async fn run_bid(asking: &Asking, command: BidCommand) -> Result<(), CliError> {
     match command {
-        BidCommand::Import { file, dry_run, replace, allow_empty } => {
-            let prices = bid_file::read(asking, &file, replace && !allow_empty).await?;
-            if dry_run {
-                let count = prices.len();
-                let table = Table::new(&["prices that would be set"]).row(vec![count.to_string()]);
-                print(asking.output, &table, &json!({ "dry_run": true, "prices": count }));
-            } else {
-                set_prices(asking, &prices, replace).await?;
-            }
-        }
+        BidCommand::Import(args) => bid_file::import(asking, &args).await?,
         BidCommand::Propose { orders, expected, short, set } => {
             let mut prices = super::bids::propose(asking, &orders, expected, short).await?;
             if set {
@@ -268,7 +244,7 @@ pub(super) async fn run_bid(asking: &Asking, command: BidCommand) -> Result<(), 
                 let proposed: BTreeSet<_> = prices.iter().map(cell).collect();
                 let kept = in_force(asking).await?.into_iter().filter(|price| price.price_minor < 0);
                 prices.extend(kept.filter(|price| !proposed.contains(&cell(price))));
-                set_prices(asking, &prices, true).await?;
+                replace_prices(asking, &prices).await?;
             } else {
                 asking.show("bid prices", &ListBidPricesResponse { prices, ..Default::default() })?;
             }
@@ -290,19 +266,11 @@ async fn in_force(asking: &Asking) -> Result<Vec<BidPrice>, CliError> {
     }
 }
 
-async fn set_prices(asking: &Asking, prices: &[BidPrice], mut replace: bool) -> Result<(), CliError> {
+async fn replace_prices(asking: &Asking, prices: &[BidPrice]) -> Result<(), CliError> {
     let mut in_force = 0;
-    // An empty call takes all away.
-    let calls = prices.chunks(AT_ONCE).chain((replace && prices.is_empty()).then_some(prices));
-    for prices in calls {
-        let request = SetBidPricesRequest {
-            request_id: new_request_id(),
-            prices: prices.to_vec(),
-            replace,
-            validate_only: false,
-        };
+    for request in bid_file::requests(prices, true) {
+        let request = SetBidPricesRequest { request_id: new_request_id(), ..request };
         in_force = call!(asking, NetworkDataServiceClient, set_bid_prices, request)?.prices;
-        replace = false;
     }
     let table = Table::new(&["prices in force"]).row(vec![in_force.to_string()]);
     print(asking.output, &table, &json!({ "prices": in_force }));

@@ -43,16 +43,7 @@ pub(super) enum PurchaseCommand {
     },
     /// Create purchase orders from a table (CSV or .xlsx), or list all its problems
     #[command(after_long_help = purchase_file::COLUMNS)]
-    Import {
-        /// File, one row for each line
-        file: std::path::PathBuf,
-        /// Change nothing: list new orders and all faults
-        #[arg(long)]
-        dry_run: bool,
-        /// Skip existing purchase orders instead of refusing the file
-        #[arg(long)]
-        skip_existing: bool,
-    },
+    Import(purchase_file::ImportArgs),
     /// Change the expected day or lines of an open purchase order; a line with 0 units is removed
     Amend {
         /// Purchase order
@@ -101,9 +92,7 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
             let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), ..Default::default() };
             call!(asking, SupplyServiceClient, create_purchase_order, message)?.purchase_order
         }
-        PurchaseCommand::Import { file, dry_run, skip_existing } => {
-            return purchase_file::import(asking, &file, dry_run, skip_existing).await;
-        }
+        PurchaseCommand::Import(args) => return purchase_file::import(asking, &args).await,
         PurchaseCommand::Amend { id, expected, lines, revision, request } => {
             let currency = get(asking, &id).await?.currency_code;
             let message = AmendPurchaseOrderRequest {

@@ -10,7 +10,7 @@ use stockmesh_formats::orders::ShopOrder;
 use stockmesh_formats::{Content, Options, read_with_handling};
 use stockmesh_proto::convert::money_text;
 use stockmesh_service::output::{OutputFormat, Table, print};
-use stockmesh_service::{Cluster, moment, say};
+use stockmesh_service::{Cluster, files, moment, say};
 use stockmesh_tables::{DateOrder, Faults, typed};
 use stockmesh_types::Currency;
 
@@ -61,10 +61,6 @@ pub(super) struct ImportArgs {
     accept_tests: bool,
 }
 
-fn bytes(path: &PathBuf) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
-}
-
 /// Splits the value of an option like `--item NAME=ITEM`.
 fn split(pair: &str, option: &str, example: &str) -> Result<(String, String), Failure> {
     let wrong = || Failure::usage(format!("{option} {pair:?} is not of the form {example:?}"));
@@ -73,12 +69,7 @@ fn split(pair: &str, option: &str, example: &str) -> Result<(String, String), Fa
 }
 
 fn kept_of(args: &ImportArgs) -> Result<Kept, Failure> {
-    let mut kept = match &args.kept {
-        Some(path) => {
-            Kept::read(bytes(path)?).map_err(|fault| Failure::usage(format!("{}: {fault}", path.display())))?
-        }
-        None => Kept::default(),
-    };
+    let mut kept: Kept = args.kept.as_deref().map(files::document).transpose()?.unwrap_or_default();
     for pair in &args.items {
         let (name, item) = split(pair, "--item", "Mug, blue=MUG-1")?;
         kept.items.insert(name, item);
@@ -136,8 +127,8 @@ pub(super) async fn call(cluster: &Cluster, args: ImportArgs, output: OutputForm
     options.pickup_sites = pickups.collect::<Result<_, _>>()?;
     options.on_account.clone_from(&args.on_account);
     options.accept_tests = args.accept_tests;
-    let (read, handlings) =
-        read_with_handling(bytes(&args.file)?, &kept, &options).map_err(|unread| wrong(&Faults::from(unread)))?;
+    let (read, handlings) = read_with_handling(files::bytes(&args.file)?, &kept, &options)
+        .map_err(|unread| wrong(&Faults::from(unread)))?;
     let Content::Orders(orders) = read.content else {
         return Err(wrong(&format!("it is a {}: `stockmesh-finance import` takes it", read.format)));
     };

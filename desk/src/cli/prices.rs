@@ -4,16 +4,14 @@ use std::path::PathBuf;
 
 use desk_catalog::prices::MAX_CHANGE_BYTES;
 use desk_catalog::prices::file::{self, HELP};
+use stockmesh_imports::pipeline::{Import, TableFlags};
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, ChangePricesResponse};
-use stockmesh_service::files::{self, FileError};
 use stockmesh_service::output::OutputFormat;
 use stockmesh_service::request::Once;
-use stockmesh_service::table_import::{self, TableFlags};
 use stockmesh_service::{Cluster, say};
 use stockmesh_sheets::Options;
 use stockmesh_sheets::prices::Defaults;
-use stockmesh_tables::Faults;
 use stockmesh_types::Currency;
 use tonic::transport::Channel;
 
@@ -76,16 +74,14 @@ pub(super) async fn call(cluster: &Cluster, command: PriceCommand, output: Outpu
     let ImportArgs { file, book, reason, currency, channel, tax_added, make_skus, table: flags, once } = args;
     let currency = currency.map(|code| Currency::entered(&code)).transpose()?;
     let defaults = Defaults { currency, channel, taxes_inside: !tax_added };
-    let options = Options { choices: flags.choices(), make_skus, ..Options::default() };
-    let sheet = file::read(files::opened(&file)?, &options, &defaults);
-    let mut sheet = sheet.map_err(|faults| table_import::refused(&file, &faults))?;
-    table_import::tell(&file, &sheet.matched);
+    let import = Import { path: &file, flags: &flags, dry_run: !book, output };
+    let mut sheet = import.read(|opened, options| file::read(opened, &Options { make_skus, ..options }, &defaults))?;
     let request = ChangePricesRequest { reason, check_only: true, ..ChangePricesRequest::default() };
     let look = |prices| change(cluster, ChangePricesRequest { prices, ..request.clone() });
-    let checked = file::checked(&mut sheet, flags.skips(), look).await?;
-    flags.write_bad_rows(&file, &sheet.matched.table, &sheet.faults)?;
-    let Some((prices, looked)) = checked else { return Err(FileError::wrong(&file, Faults(sheet.faults)).into()) };
-    if !book || looked.differing == 0 {
+    let checked = file::checked(&mut sheet, import.skips(), look).await?;
+    import.write_bad_rows(&sheet)?;
+    let Some((prices, looked)) = checked else { return Err(import.refusal(sheet)) };
+    if import.dry_run || looked.differing == 0 {
         VERBS.show("price change", &looked, output)?;
         if output == OutputFormat::Table && looked.differing > 0 {
             say!("nothing was changed: --book changes the list");

@@ -12,7 +12,7 @@ use desk_supply::stock;
 use kit::Desk;
 use kit::rpc::Link;
 use kit::store::{Connection, StoreError, params};
-use stockmesh_desk_core::data_migration::{Finding, Kind as MoveTable, Matter, Place, Settings, Source};
+use stockmesh_desk_core::data_migration::{Finding, Kind as MoveTable, Matter, Settings, Source};
 use stockmesh_desk_core::sales::history::{self, normalized};
 use stockmesh_office_proto::v1::{SalesAlias, SalesFileOptions, SetStockMinimumsRequest, StockMinimum};
 use stockmesh_proto::desk::v1::{ChangePricesRequest, MoveOutcome, MoveState, Price, PriceChangeState};
@@ -23,7 +23,6 @@ use stockmesh_sheets::{Options, Sheet};
 use stockmesh_tables::{Fault, Opened, Schema};
 use stockmesh_types::{Currency, ItemId, MAX_QUANTITY, Reject, RequestId};
 
-use super::columns;
 use super::job::Job;
 use super::kinds::{CHANNEL, COUNTRY, DEFAULT_SITE, MAKE_SKUS, REASON, TAX_INCLUDED, WEIGHT};
 use super::outcome::{Outcome, State};
@@ -104,37 +103,6 @@ async fn existing(desk: &Arc<Desk>, table: MoveTable, rehearsed: &Rehearsed) -> 
     Ok(found.into_iter().map(|id| format!("{prefix}{id}")).collect())
 }
 
-/// Refuses purchase orders that have an unreadable row. Such a row belongs to no document, so the order would be opened without it.
-fn drop_incomplete_orders(job: &Job<'_>, rehearsed: &mut Rehearsed) {
-    let Some(table) = columns::table(&job.draft.file, &job.kind.fields(), &job.choices()) else { return };
-    let mapped =
-        rehearsed.report.files.iter().flat_map(|file| &file.columns).find(|(field, _)| *field == "purchase_order");
-    let Some(at) = table.heading().iter().position(|cell| mapped.is_some_and(|(_, heading)| heading == cell)) else {
-        return;
-    };
-    let numbers: BTreeMap<u64, &str> =
-        table.cells().filter_map(|(line, cells)| Some((line, *cells.get(at)?))).collect();
-    let wrong = rehearsed.report.wrong();
-    let bad: BTreeMap<&str, u64> =
-        wrong.iter().filter_map(|place| Some((*numbers.get(&place.line)?, place.line))).collect();
-    let mut dropped = BTreeSet::new();
-    for (key, places) in &rehearsed.rows {
-        let cause = |place: &Place| bad.get(numbers.get(&place.line)?).copied();
-        let Some(line) = places.iter().find_map(cause) else { continue };
-        dropped.insert(key.clone());
-        let finding = |place: &Place| Finding {
-            place: Some(*place),
-            matter: Matter::Refused,
-            column: String::new(),
-            message: say::goes_with(line),
-        };
-        rehearsed.report.findings.extend(places.iter().filter(|place| !wrong.contains(*place)).map(finding));
-    }
-    for step in &mut rehearsed.steps {
-        step.documents.retain(|document| document.rows.iter().all(|row| !dropped.contains(&row.key)));
-    }
-}
-
 /// The settings of the move that books a kind of table.
 pub fn move_settings(desk: &Desk, table: MoveTable, currency: Currency) -> Settings {
     let mut settings = Settings::new(desk_base::sales::today(desk), currency);
@@ -156,10 +124,7 @@ pub async fn migration(job: &Job<'_>, table: MoveTable, outcome: &mut Outcome) -
     settings.assign(&job.draft.name, table, job.choices().columns, job.sites()?);
     let link = Link::local(desk, job.visitor.credentials.clone());
     let source = Source { name: job.draft.name.clone(), bytes: job.draft.file.to_vec() };
-    let mut rehearsed = rehearse(Some(&link), settings, vec![source]).await?;
-    if table == MoveTable::PurchaseOrders {
-        drop_incomplete_orders(job, &mut rehearsed);
-    }
+    let rehearsed = rehearse(Some(&link), settings, vec![source]).await?;
     let Some(file) = rehearsed.report.files.first().filter(|file| !file.columns.is_empty()) else {
         let causes: Vec<&str> = rehearsed.report.findings.iter().map(|finding| finding.message.as_str()).collect();
         return Err(Failure::usage(if causes.is_empty() { say::UNKNOWN.to_owned() } else { causes.join("\n") }));

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use stockmesh_formats::kept::{BankTable, Kept};
 use stockmesh_formats::{Content, Options, read_with};
 use stockmesh_imports::{Books, Choices, Fate, Found, hold_back, look, take};
-use stockmesh_service::Cluster;
 use stockmesh_service::output::{OutputFormat, Table, print};
+use stockmesh_service::{Cluster, files};
 use stockmesh_tables::{DateOrder, Faults, typed};
 use stockmesh_types::Currency;
 
@@ -86,10 +86,6 @@ pub(super) struct ImportArgs {
     person: String,
 }
 
-fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
-}
-
 /// The table that the command line describes.
 fn described(args: &ImportArgs) -> Result<Option<BankTable>, Failure> {
     let pair = |text: &String| {
@@ -106,14 +102,9 @@ fn described(args: &ImportArgs) -> Result<Option<BankTable>, Failure> {
 }
 
 fn kept_of(args: &ImportArgs) -> Result<Kept, Failure> {
-    let kept = match &args.kept {
-        // The first table that is kept makes the file.
-        Some(path) if args.keep.is_some() && !path.exists() => Kept::default(),
-        Some(path) => {
-            Kept::read(bytes(path)?).map_err(|fault| Failure::usage(format!("{}: {fault}", path.display())))?
-        }
-        None => Kept::default(),
-    };
+    // The first table that is kept makes the file.
+    let path = args.kept.as_deref().filter(|path| args.keep.is_none() || path.exists());
+    let kept: Kept = path.map(files::document).transpose()?.unwrap_or_default();
     if let Some(name) = args.keep.as_ref().filter(|name| kept.tables.contains_key(*name)) {
         return Err(Failure::usage(format!("a table {name:?} is kept already: take it out, or choose another name")));
     }
@@ -195,7 +186,8 @@ pub(super) async fn call(cluster: &Cluster, args: ImportArgs, output: OutputForm
     options.dates = args.dates;
     options.table = described(&args)?.map(|table| (args.keep.clone().unwrap_or_else(|| "this bank".to_owned()), table));
     let wrong = |why: &dyn std::fmt::Display| Failure::usage(format!("{}: {why}", args.file.display()));
-    let mut read = read_with(bytes(&args.file)?, &kept, &options).map_err(|unread| wrong(&Faults::from(unread)))?;
+    let mut read =
+        read_with(files::bytes(&args.file)?, &kept, &options).map_err(|unread| wrong(&Faults::from(unread)))?;
     keep(&args, &options)?;
     if matches!(read.content, Content::Orders(_)) {
         return Err(wrong(&format!("it has {}: `stockmesh-desk import` takes them", read.format)));

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use stockmesh_imports::pipeline::element_of;
 use stockmesh_service::files;
 use stockmesh_service::status::field_of;
 use stockmesh_tables::{Columns, Row};
@@ -45,20 +46,18 @@ impl Origin {
     pub(super) fn named(&self, document_lines: usize, failure: Failure) -> Failure {
         let Failure::Status(status) = &failure else { return failure };
         let field = field_of(status).unwrap_or_default();
-        let named = field.split_once("lines[").and_then(|(_, rest)| rest.split_once(']'));
-        let line = named.filter(|_| document_lines == self.lines.len()).and_then(|(n, of)| {
-            let line = *self.lines.get(n.parse::<usize>().ok()?)?;
-            (line > 0).then(|| (line, column_of(of)))
-        });
+        let named = element_of(&field, "lines").filter(|_| document_lines == self.lines.len());
+        let line =
+            named.and_then(|(at, below)| Some((self.lines.get(at).filter(|line| **line > 0)?, column_of(below))));
         let Some((line, column)) = line else { return failure };
         let message = format!("{}: line {line}{column}: {}", self.file.display(), status.message());
         Failure::Status(Box::new(Status::with_details(status.code(), message, status.details().to_vec().into())))
     }
 }
 
-/// The column for a line's field: `, amount` for `.amount_minor`.
+/// The column for a line's field: `, amount` for `amount_minor`.
 fn column_of(field: &str) -> String {
-    let field = field.trim_start_matches('.').trim_start_matches("stock_key.");
+    let field = field.trim_start_matches("stock_key.");
     let column = match field.trim_end_matches("_minor").trim_end_matches("_id") {
         "quantity" => "units",
         other => other,

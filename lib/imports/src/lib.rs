@@ -1,5 +1,7 @@
-//! Compares documents from banks, payment providers and suppliers with finance's books. Each document is new, is already known, or cannot be booked
-//! for a stated reason.
+//! Imports files into the services. [`pipeline`] has the steps for the rows of a table.
+//!
+//! The rest compares documents from banks, payment providers and suppliers with finance's books. Each document is new, is already known, or cannot be
+//! booked for a stated reason.
 //!
 //! ```text
 //!   Content (stockmesh-formats) -- look --> Found: document, fate, notes -- take --> the books
@@ -16,6 +18,7 @@ mod duplicate_statements;
 mod invoices;
 pub mod parts;
 mod payouts;
+pub mod pipeline;
 mod statements;
 
 use stockmesh_formats::Content;

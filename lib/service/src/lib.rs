@@ -50,7 +50,6 @@ pub mod restore_log;
 pub mod secret_file;
 pub mod server;
 pub mod status;
-pub mod table_import;
 pub mod text;
 pub mod time_zones;
 pub mod tls;

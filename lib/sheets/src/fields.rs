@@ -112,6 +112,29 @@ pub const STOCK: &[Field] = &[
     Field::text("life", ""),
 ];
 
+/// Fields of a table of purchase orders, which has a row for each line.
+pub const PURCHASE_ORDERS: &[Field] = &[
+    Field::text(
+        "purchase_order",
+        "po|po number|po no|order|order number|order no|bestellung|bestellnummer|bestellnr|commande",
+    )
+    .required(),
+    Field::text("supplier", "supplier id|supplier no|vendor|lieferant|lieferantennummer|lieferantennr|fournisseur")
+        .required(),
+    SITE.required(),
+    Field::day("expected", "expected date|delivery date|due|due date|liefertermin|livraison").required(),
+    ITEM,
+    UNITS,
+    Field::number("value", "cost|total cost|amount|line value|wert"),
+    Field::number("unit_cost", "unit price|price|purchase price|einkaufspreis|ek")
+        .qualified_by(Qualifier::OF_PRICES)
+        .instead_of("value"),
+    CURRENCY,
+    Field::text("line", ""),
+    Field::day("line_expected_date", ""),
+    Field::text("owner", ""),
+];
+
 /// Fields of a till's file, which has a row for each line of a receipt.
 pub const RECEIPTS: &[Field] = &[
     Field::text("receipt", "document|transaction")

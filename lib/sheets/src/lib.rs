@@ -1,11 +1,11 @@
-//! Tables of items, prices, stock and receipts. Each kind has one list of headings and one reader, so every importer reads a file alike.
+//! Tables of items, prices, stock, purchase orders and receipts. Each kind has one list of headings and one reader, so every importer reads a file alike.
 //!
 //! ```text
-//!   Opened -- fields --> Matched -- items, prices, stock --> Sheet: good rows, faults of the others
+//!   Opened -- fields --> Matched -- items, prices, stock, purchases --> Sheet: good rows, faults of the others
 //!                                    \- shopify: a shop's product export, as items or prices
 //! ```
 //!
-//! [`products`] reads all three from one table, with the same headings, as products with variants.
+//! [`products`] reads items, prices and stock from one table, with the same headings, as products with variants.
 //!
 //! Must not know: the file system, services, what the network holds.
 
@@ -15,6 +15,7 @@ pub mod fields;
 pub mod items;
 pub mod prices;
 pub mod products;
+pub mod purchases;
 mod sheet;
 mod shopify;
 pub mod stock;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_tables::{Choices, Fault, Matched, Row};
+use stockmesh_tables::{Choices, Fault, Faults, Matched, Row};
 use stockmesh_types::{ItemId, Reject};
 
 /// Options for reading a file.
@@ -73,6 +73,52 @@ impl<T> Sheet<T> {
         });
         let rows = good.into_iter().flat_map(|(line, values)| values.into_iter().map(move |value| (line, value)));
         Self { rows: rows.collect(), matched, faults, keys }
+    }
+
+    /// Like [`Self::read`], for documents of several rows, whose number is in `field`. A row with too few or too many cells has its number too.
+    pub fn grouped(matched: Matched, field: &str, read: impl FnMut(&Row<'_>) -> T) -> Self {
+        let at = matched.table.heading().into_iter().position(|cell| matched.heading_of(field) == Some(cell));
+        let keys = matched.table.cells().filter_map(|(line, cells)| Some((line, (*cells.get(at?)?).to_owned())));
+        let (keys, (rows, faults)) = (keys.filter(|(_, key)| !key.is_empty()).collect(), matched.table.sorted(read));
+        Self { matched, rows, faults, keys }
+    }
+
+    /// Refuses unknown columns, for a table that no other system writes.
+    ///
+    /// # Errors
+    /// A column is not read.
+    pub fn without_unread_columns(self) -> Result<Self, Faults> {
+        let Matched { table, passed_over, .. } = &self.matched;
+        if passed_over.is_empty() {
+            return Ok(self);
+        }
+        let why =
+            format!("columns that are not known: {}. Put # before a name to keep it as a note", passed_over.join(", "));
+        Err(Fault::line(table.heading_line(), why).into())
+    }
+
+    /// Has `check` plan the import of the good rows, and refuses those that it finds faults in. Returns the plan, and whether it may be booked.
+    ///
+    /// If the import `skips` bad rows, an item or document that has one is skipped whole. The rest is checked again, since it may refer to them.
+    ///
+    /// # Errors
+    /// The errors of `check`.
+    pub async fn check<P, E>(
+        &mut self,
+        skips: bool,
+        check: impl AsyncFn(&Self) -> Result<(P, Vec<Fault>), E>,
+    ) -> Result<(P, bool), E> {
+        loop {
+            if skips {
+                self.refuse_incomplete();
+            }
+            let (count, (plan, faults)) = (self.rows.len(), check(&*self).await?);
+            let is_accepted = faults.is_empty() && (self.faults.is_empty() || (skips && count > 0));
+            self.refuse(faults);
+            if !skips || self.rows.len() == count {
+                return Ok((plan, is_accepted));
+            }
+        }
     }
 
     /// Adds faults that were found later, and drops their rows.

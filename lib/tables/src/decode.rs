@@ -72,7 +72,9 @@ pub fn decode(bytes: &[u8]) -> Result<Decoded, Fault> {
     let matches = from_bytes_with(bytes, &options, &NoLogger);
     let best = matches.best().and_then(|best| Some((best.decoded().ok()?, best.encoding())));
     let Some((text, encoding)) = best.filter(|(text, _)| !text.chars().take(4).any(|letter| letter == '\0')) else {
-        return Err(Fault::file("it is no text, or UTF-16 that is damaged or has no byte order mark: save it as UTF-8"));
+        return Err(Fault::file(
+            "it is no text, or UTF-16 that is damaged or has no byte order mark: save it as UTF-8",
+        ));
     };
     if text.trim().is_empty() {
         return Err(Fault::file("the file is empty"));

@@ -10,13 +10,27 @@ use stockmesh_proto::node::v1::{
 };
 use stockmesh_service::output::{OutputFormat, print_json};
 use stockmesh_service::program::CallFlags;
+use stockmesh_service::status::known_reason;
 use stockmesh_service::{Cluster, ask, hint, say};
-use stockmesh_types::{Grade, NodeId, PrincipalKind};
+use stockmesh_types::{Grade, NodeId, PrincipalKind, Reason, RejectKind};
 use stockmesh_verbs::Invocation;
+use tonic::Status;
 
 use super::args::Target;
 use super::lines::stock_key;
 use super::{Failure, VERBS};
+
+/// The node's refusal of a request's content. Any other failure stays one: it would hit the next request too.
+pub(crate) fn refusal(failure: Failure) -> Result<(Box<Status>, Reason), Failure> {
+    use RejectKind::{PermissionDenied, ResourceExhausted, Unavailable};
+    let Failure::Status(status) = failure else { return Err(failure) };
+    match known_reason(&status) {
+        Some(reason) if !matches!(reason.kind(), Unavailable | ResourceExhausted | PermissionDenied) => {
+            Ok((status, reason))
+        }
+        _ => Err(Failure::Status(status)),
+    }
+}
 
 /// A connection to a node.
 pub(crate) struct Client {

@@ -141,7 +141,7 @@ pub(crate) struct TillFileArgs {
     #[arg(long)]
     pub(crate) resale: bool,
     #[command(flatten)]
-    pub(crate) table: stockmesh_service::table_import::TableFlags,
+    pub(crate) table: stockmesh_imports::pipeline::TableFlags,
 }
 
 /// Transfers at their destination.

@@ -9,35 +9,27 @@ mod checks;
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt, stream};
-use serde_json::json;
+use stockmesh_imports::pipeline::{Booking, Import, Importer, Plan};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::{CounterSaleLine, Disposition};
 use stockmesh_proto::node::v1::counter_service_client::CounterServiceClient;
 use stockmesh_proto::node::v1::{CounterReturnLine, RecordOutcome, RecordSaleRequest, ReturnAtCounterRequest};
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::files::{self, FileError};
-use stockmesh_service::output::{Table, print};
+use stockmesh_service::files::FileError;
 use stockmesh_service::program::CallFlags;
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::{explain, known_reason};
-use stockmesh_service::{ask, hint, table_import, time_zones};
+use stockmesh_service::{ask, hint, time_zones};
 use stockmesh_sheets::Sheet;
 use stockmesh_sheets::fields::RECEIPTS;
-use stockmesh_tables::{Fault, Faults, Field, Opened, Row, Schema};
-use stockmesh_types::{OrderId, RejectKind, StockKey, jurisdiction};
+use stockmesh_tables::{Choices, Fault, Faults, Field, Opened, Row, Schema};
+use stockmesh_types::{OrderId, StockKey, jurisdiction};
 
 use super::Failure;
-use super::client::Client;
+use super::client::{Client, refusal};
 use super::items::{Scan, item};
 use super::lines::rate_ppm;
 use super::outbound_args::TillFileArgs;
-
-/// Receipts in flight. The node covers all waiting receipts with one sync.
-const AT_ONCE: usize = 16;
-/// Most receipts that are listed with their errors.
-const MAX_LISTED: usize = 1_000;
 
 /// Headings of columns that can say that a row is no sale. Passing them over would book voided rows, or refunds as sales.
 const MARKS: Field = Field::text(
@@ -76,11 +68,9 @@ struct Document {
     lines: Vec<Line>,
 }
 
-/// A receipt and its outcome.
-struct Done {
-    at: u64,
-    receipt: String,
-    outcome: Result<RecordOutcome, String>,
+enum Request {
+    Sale(Box<RecordSaleRequest>),
+    Return(Box<ReturnAtCounterRequest>),
 }
 
 struct Reading<'a> {
@@ -90,8 +80,8 @@ struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    fn sheet(&self, opened: Opened) -> Result<Sheet<Line>, Faults> {
-        let matched = Schema::new(RECEIPTS, &self.args.table.choices())?.read(opened)?;
+    fn sheet(&self, opened: Opened, choices: &Choices) -> Result<Sheet<Line>, Faults> {
+        let matched = Schema::new(RECEIPTS, choices)?.read(opened)?;
         let refused = |message: String| Err(Fault::line(matched.table.heading_line(), message).into());
         if matched.heading_of("time").or(matched.heading_of("date")).is_none() {
             return refused("column time is missing: this line must name it".to_owned());
@@ -187,7 +177,7 @@ impl Reading<'_> {
         };
         Ok(RecordSaleRequest {
             node: node.to_owned(),
-            request_id: new_request_id(),
+            request_id: String::new(),
             sale_id: document.lines[0].receipt.clone(),
             currency_code: self.args.currency.code().to_owned(),
             lines: document.lines.iter().map(line).collect::<Result<_, _>>()?,
@@ -199,9 +189,17 @@ impl Reading<'_> {
         })
     }
 
-    /// Builds all sales before any is sent, because a receipt that is booked without its tax can't be booked again with tax.
-    fn sales(&self, node: &str, sold: &[Document], keys: &Keys) -> Result<Vec<RecordSaleRequest>, Failure> {
-        sold.iter().map(|document| self.sale(node, document, keys)).collect()
+    /// Builds all requests before any is sent, because a receipt that is booked without its tax can't be booked again with tax.
+    fn plan(&self, node: &str, rows: &[(u64, Line)], keys: &Keys) -> Result<Plan<(u64, Request)>, Failure> {
+        let in_units = |(at, line): &(u64, Line)| (*at, Line { quantity: keys.units(line), ..line.clone() });
+        let ((sold, back), mut steps) = (documents(rows.iter().map(in_units).collect()), vec![Vec::new()]);
+        for document in &sold {
+            steps[0].push((1, (document.at, Request::Sale(self.sale(node, document, keys)?.into()))));
+        }
+        for document in &back {
+            steps.push(vec![(1, (document.at, Request::Return(self.back(node, document, keys)?.into())))]);
+        }
+        Ok(Plan::new(steps))
     }
 
     fn back(&self, node: &str, document: &Document, keys: &Keys) -> Result<ReturnAtCounterRequest, Failure> {
@@ -220,7 +218,6 @@ impl Reading<'_> {
         Ok(ReturnAtCounterRequest {
             prices: unproven.map(|line| self.price(line)).collect::<Result<_, _>>()?,
             node: node.to_owned(),
-            request_id: new_request_id(),
             return_id: receipt.clone(),
             sale_id: sale_id.clone(),
             sale_node: if sale_id.is_empty() { String::new() } else { sale_node.clone() },
@@ -282,22 +279,54 @@ fn documents(lines: Vec<(u64, Line)>) -> (Vec<Document>, Vec<Document>) {
     (sold, back)
 }
 
-/// Outcome of a receipt; an error if the node may not have received it.
-fn outcome(document: &Document, answer: Result<(RecordOutcome, String), Failure>) -> Result<Done, Failure> {
-    let outcome = match answer {
-        Ok((RecordOutcome::Conflict, exception_id)) => {
-            Err(format!("it was booked before with another content: see exception {exception_id}"))
-        }
-        Ok((outcome, _)) => Ok(outcome),
-        Err(Failure::Status(status)) => match known_reason(&status).map(|reason| reason.kind()) {
-            None | Some(RejectKind::Unavailable | RejectKind::ResourceExhausted | RejectKind::PermissionDenied) => {
-                return Err(Failure::Status(status));
+struct Receipts<'a> {
+    client: &'a Client,
+    reading: Reading<'a>,
+    node: String,
+    keys: Keys,
+}
+
+impl Importer for Receipts<'_> {
+    type Row = Line;
+    /// With the receipt's first line.
+    type Request = (u64, Request);
+    const UNIT: &'static str = "receipts";
+
+    async fn check(&self, sheet: &Sheet<Line>) -> Result<(Plan<Self::Request>, Vec<Fault>), Failure> {
+        Ok((self.reading.plan(&self.node, &sheet.rows, &self.keys)?, Vec::new()))
+    }
+
+    async fn book(&self, (at, request): Self::Request) -> Result<Booking, Failure> {
+        let (cluster, request_id) = (&self.client.cluster, new_request_id());
+        let (receipt, answer) = match request {
+            Request::Sale(sale) => {
+                let sale = RecordSaleRequest { request_id, ..*sale };
+                let answer = ask!(cluster, CounterServiceClient, record_sale, sale);
+                (sale.sale_id, answer.map(|answer| (answer.outcome(), answer.exception_id)))
             }
-            Some(_) => Err(explain(&status)),
-        },
-        Err(failure) => return Err(failure),
-    };
-    Ok(Done { at: document.at, receipt: document.lines[0].receipt.clone(), outcome })
+            Request::Return(back) => {
+                let back = ReturnAtCounterRequest { request_id, ..*back };
+                let answer = ask!(cluster, CounterServiceClient, return_at_counter, back);
+                (back.return_id, answer.map(|answer| (answer.outcome(), answer.exception_id)))
+            }
+        };
+        let why = match answer {
+            Ok((RecordOutcome::Conflict, id)) => {
+                format!("it was booked before with another content: see exception {id}")
+            }
+            Ok((RecordOutcome::Repeated, _)) => return Ok(Booking::Repeated),
+            Ok(_) => return Ok(Booking::Done),
+            Err(status) => {
+                let (status, reason) = refusal(status.into())?;
+                format!("{} [{}]", status.message(), reason.code())
+            }
+        };
+        Ok(Booking::Refused(Fault::line(at, format!("receipt {receipt}: {why}"))))
+    }
+
+    fn notes(&self, sheet: &Sheet<Line>) -> Vec<String> {
+        checks::notes(&sheet.rows, &self.keys, now_ms())
+    }
 }
 
 pub(super) async fn import(args: &TillFileArgs, call: &CallFlags) -> Result<(), Failure> {
@@ -308,9 +337,9 @@ pub(super) async fn import(args: &TillFileArgs, call: &CallFlags) -> Result<(), 
             .ok_or_else(|| Failure::Usage(format!("there is no time zone {name:?}: write it like Europe/London")))?,
     };
     let reading = Reading { args, offsets };
-    let (path, flags) = (&args.file, &args.table);
-    let mut sheet = reading.sheet(files::opened(path)?).map_err(|faults| table_import::refused(path, &faults))?;
-    table_import::tell(path, &sheet.matched);
+    let (path, flags) = (args.file.as_path(), &args.table);
+    let import = Import { path, flags, dry_run: false, output: client.output };
+    let mut sheet = import.read(|opened, options| reading.sheet(opened, &options.choices))?;
     let node = client.node().await?;
     let site =
         args.site.clone().or_else(|| checks::only_store(&sheet.rows)).unwrap_or_else(|| node.clone()).to_lowercase();
@@ -326,92 +355,13 @@ pub(super) async fn import(args: &TillFileArgs, call: &CallFlags) -> Result<(), 
     sheet.refuse(elsewhere);
     let reused = checks::reused_numbers(&sheet.rows);
     sheet.refuse(reused);
-    if !flags.skips() && !sheet.faults.is_empty() {
-        return Err(FileError::wrong(path, Faults(sheet.faults)).into());
-    }
     // A receipt that is booked without one of its lines can't be booked again with it.
-    if let Some(line) = sheet.line_without_key() {
+    if let Some(line) = sheet.line_without_key().filter(|_| import.skips()) {
         let why = format!("line {line} can't be skipped, because its receipt is not known");
         return Err(FileError::wrong(path, format!("{why}: {}", Faults(sheet.faults))).into());
     }
-    sheet.refuse_incomplete();
-    // Finds out whether the file can be written before anything is booked.
-    flags.write_bad_rows(path, &sheet.matched.table, &[])?;
-    let mut lines = sheet.rows.clone();
-    let keys = Keys::find(&client, lines.iter().map(|(_, line)| line)).await?;
-    lines.iter_mut().for_each(|(_, line)| line.quantity = keys.units(line));
-    let (sold, back) = documents(lines);
-    let mut done = Vec::with_capacity(sold.len() + back.len());
-    let requests = reading.sales(&node, &sold, &keys)?;
-    let sales = sold.iter().zip(requests).map(|(document, request)| {
-        let client = &client;
-        async move {
-            let answer = async {
-                let answer = ask!(client.cluster, CounterServiceClient, record_sale, request)?;
-                Ok::<_, Failure>((answer.outcome(), answer.exception_id))
-            };
-            outcome(document, answer.await)
-        }
-    });
-    let mut under_way = stream::iter(sales).buffered(AT_ONCE);
-    while let Some(one) = under_way.next().await {
-        let booked = done.len();
-        done.push(one.inspect_err(|_| go_on(booked))?);
-    }
-    for document in &back {
-        let request = reading.back(&node, document, &keys)?;
-        let answer = async {
-            let answer = ask!(client.cluster, CounterServiceClient, return_at_counter, request)?;
-            Ok::<_, Failure>((answer.outcome(), answer.exception_id))
-        };
-        let booked = done.len();
-        done.push(outcome(document, answer.await).inspect_err(|_| go_on(booked))?);
-    }
-    sheet.refuse(done.iter().filter_map(|one| Some(Fault::line(one.at, one.outcome.as_ref().err()?.as_str()))));
-    sheet.refuse_incomplete();
-    for note in checks::notes(&sheet.rows, &keys, now_ms()) {
-        hint!("{}: {note}", path.display());
-    }
-    let skipped_rows = flags.write_bad_rows(path, &sheet.matched.table, &sheet.faults)?;
-    show(&client, done, skipped_rows)
-}
-
-fn go_on(booked: usize) {
-    hint!("{booked} receipts were taken: the same file again takes the rest");
-}
-
-fn show(client: &Client, mut done: Vec<Done>, skipped_rows: usize) -> Result<(), Failure> {
-    done.sort_by_key(|one| one.at);
-    let is = |one: &Done, wanted: RecordOutcome| one.outcome.as_ref().is_ok_and(|outcome| *outcome == wanted);
-    let count = |wanted: RecordOutcome| done.iter().filter(|one| is(one, wanted)).count();
-    let (booked, before) = (count(RecordOutcome::Recorded), count(RecordOutcome::Repeated));
-    let wrong = || done.iter().filter_map(|one| Some((one, one.outcome.as_ref().err()?)));
-    let problems = wrong().count();
-    let listed: Vec<_> = wrong()
-        .take(MAX_LISTED)
-        .map(|(one, why)| json!({ "line": one.at, "receipt": one.receipt, "why": why }))
-        .collect();
-    let json = json!({
-        "receipts": done.len(), "booked": booked, "booked_before": before, "problems": problems, "wrong": listed,
-        "skipped_rows": skipped_rows,
-    });
-    let mut table = Table::new(&["line", "receipt", "what is wrong"]);
-    for (one, why) in wrong().take(MAX_LISTED) {
-        table.push(vec![one.at.to_string(), one.receipt.clone(), why.clone()]);
-    }
-    if problems == 0 {
-        table = Table::new(&["receipts", "booked", "booked before"]);
-        table.push([done.len(), booked, before].map(|count| count.to_string()).to_vec());
-    }
-    print(client.output, &table, &json);
-    if skipped_rows > 0 && booked + before == 0 {
-        return Err(Failure::Other(anyhow::anyhow!("no receipt can be booked")));
-    }
-    if problems > 0 && skipped_rows == 0 {
-        let message = format!("{problems} of {} receipts are not booked; the others are", done.len());
-        return Err(Failure::Other(anyhow::anyhow!(message)));
-    }
-    Ok(())
+    let keys = Keys::find(&client, sheet.rows.iter().map(|(_, line)| line)).await?;
+    import.run(&Receipts { client: &client, reading, node, keys }, sheet).await
 }
 
 #[cfg(test)]
@@ -461,7 +411,7 @@ mod tests {
             site: None,
             prefix: String::new(),
             resale: false,
-            table: table_import::TableFlags::default(),
+            table: stockmesh_imports::pipeline::TableFlags::default(),
         }
     }
 
@@ -470,7 +420,9 @@ mod tests {
         let args = args();
         let reading = Reading { args: &args, offsets: Vec::new() };
         let read = |text: &str| -> Result<Vec<(String, i64, String, i64)>, String> {
-            let sheet = reading.sheet(Opened::read(text.into()).unwrap()).map_err(|faults| faults.to_string())?;
+            let sheet = reading
+                .sheet(Opened::read(text.into()).unwrap(), &Choices::default())
+                .map_err(|faults| faults.to_string())?;
             assert_eq!(sheet.faults, []);
             Ok(sheet.rows.into_iter().map(|(_, one)| (one.receipt, one.time_ms, one.item, one.paid_minor)).collect())
         };
@@ -510,9 +462,8 @@ mod tests {
     fn a_tax_that_nobody_levies_is_told_before_any_sale_is_sent() {
         let args = args();
         let reading = Reading { args: &args, offsets: Vec::new() };
-        let lines = [line("t-1", 1), Line { tax_ppm: Some(200_000), ..line("t-2", 1) }];
-        let sold = lines.map(|line| Document { at: 2, lines: vec![line] });
-        assert!(matches!(reading.sales("dc-1", &sold, &Keys(BTreeMap::new())), Err(Failure::Usage(_))));
+        let rows = [(2, line("t-1", 1)), (3, Line { tax_ppm: Some(200_000), ..line("t-2", 1) })];
+        assert!(matches!(reading.plan("dc-1", &rows, &Keys(BTreeMap::new())), Err(Failure::Usage(_))));
     }
 
     #[test]

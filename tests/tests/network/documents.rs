@@ -131,17 +131,17 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
     let said = desk.try_coordinator(&["purchase", "import", &bad, "--dry-run"]).await;
     let problems: Vec<(i64, &str)> = rows(&said.answer, "problems")
         .iter()
-        .map(|row| (row["row"].as_i64().unwrap_or(0), row["reason"].as_str().unwrap_or_default()))
+        .map(|row| (row["line"].as_i64().unwrap_or(0), row["reason"].as_str().unwrap_or_default()))
         .collect();
     assert_eq!(problems, [(2, "UNKNOWN_ITEM"), (3, "INVALID_ROW"), (4, "INVALID_ROW")], "{}", said.answer);
     let good = file(world, "orders.csv", ORDERS);
-    assert_eq!(desk.coordinator(&["purchase", "import", &good, "--dry-run"]).await["lines"], 2);
+    assert_eq!(desk.coordinator(&["purchase", "import", &good, "--dry-run"]).await["created"], 1);
     let none = desk.try_coordinator(&["call", "SupplyService/GetPurchaseOrder", "--purchase-order-id", "PO-17"]).await;
     assert!(none.complaint.contains("UNKNOWN_PURCHASE_ORDER"), "{none:?}");
     assert_eq!(desk.coordinator(&["purchase", "import", &good]).await["created"], 1);
     let again = desk.try_coordinator(&["purchase", "import", &good]).await;
-    assert!(again.complaint.contains("1 problems"), "{again:?}");
-    assert_eq!(desk.coordinator(&["purchase", "import", &good, "--skip-existing"]).await["existing"], 1);
+    assert!(!again.done && again.answer["problems"][0]["reason"] == "DOCUMENT_ID_REUSED", "{again:?}");
+    assert_eq!(desk.coordinator(&["purchase", "import", &good, "--skip-existing"]).await["unchanged"], 1);
 
     // The order that waits lays claim to it, before and after a change.
     assert_eq!(
@@ -381,9 +381,9 @@ async fn prices_are_checked_before_the_first_is_set(world: &World, desk: &Desk) 
     }
     assert_eq!(desk.coordinator(&["bid-price", "list"]).await, json!([]));
     let path = file(world, "prices.csv", "item,node,price_minor\nMUG-1,store-1,10\n");
-    assert_eq!(desk.coordinator(&["bid-price", "import", &path, "--dry-run"]).await["prices"], 1);
+    assert_eq!(desk.coordinator(&["bid-price", "import", &path, "--dry-run"]).await["created"], 1);
     assert_eq!(desk.coordinator(&["bid-price", "list"]).await, json!([]));
-    assert_eq!(desk.coordinator(&["bid-price", "import", &path]).await["prices"], 1);
+    assert_eq!(desk.coordinator(&["bid-price", "import", &path]).await["created"], 1);
 }
 
 /// A payout with more lines than a document allows still gives one amount at the bank. Journal rows that say the same are summed.

@@ -39,10 +39,10 @@ async fn one_table_gives_items_prices_and_stock_without_its_bad_row() {
     let book = async || {
         let booked = eventually("the node knows the item", || async {
             let said = desk.try_node("store-1", &stock).await;
-            if said.answer["booked_rows"] == 1 { Ok(said.answer) } else { Err(format!("{said:?}")) }
+            if said.done && said.answer["created"] == 1 { Ok(said.answer) } else { Err(format!("{said:?}")) }
         });
         let booked = booked.await;
-        json!([booked["rows_booked_before"], booked["bad_rows"]])
+        json!([booked["unchanged"], booked["bad_rows"]])
     };
     assert_eq!(book().await, json!([0, 1]));
     assert!(only_the_jug(), "{:?}", bad_rows());
@@ -61,7 +61,7 @@ async fn one_table_gives_items_prices_and_stock_without_its_bad_row() {
     let refused = desk.try_node("store-1", &again).await;
     assert!(!refused.done && refused.answer["bad_rows"] == 2, "{refused:?}");
     assert!(refused.answer.to_string().contains("has opening stock of MUG-1 already"), "{refused:?}");
-    assert_eq!(desk.node("store-1", &[&again[..], &["--add"]].concat()).await["rows_to_book"], 2);
+    assert_eq!(desk.node("store-1", &[&again[..], &["--add"]].concat()).await["created"], 2);
 
     // The second receipt has a bad row, so its good one is not booked either.
     let receipts = "Receipt No,Date,Time,SKU,Qty,Total\n\
@@ -69,6 +69,6 @@ async fn one_table_gives_items_prices_and_stock_without_its_bad_row() {
     std::fs::write(&till, receipts).unwrap();
     let sold =
         desk.node("store-1", &[&["counter", "import", till.as_str(), "--currency", "GBP"][..], &skip].concat()).await;
-    assert_eq!((&sold["booked"], &sold["skipped_rows"], bad_rows().len()), (&json!(1), &json!(2), 2), "{sold}");
+    assert_eq!((&sold["created"], &sold["bad_rows"], bad_rows().len()), (&json!(1), &json!(2), 2), "{sold}");
     assert_eq!(world.level("store-1", "MUG-1").await.on_hand, 11);
 }

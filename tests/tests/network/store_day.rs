@@ -67,7 +67,7 @@ async fn opening_stock_is_imported_once(world: &World, desk: &Desk) {
     // Each row fits by itself, and the last one no more behind the others: fifty rows are booked, and one is not.
     let half = eventually("the node knows its items", || async {
         let said = run(import(&opening_file, &[])).await;
-        if said.complaint.contains("UNKNOWN_ITEM") || said.complaint.contains("rows can't") {
+        if said.complaint.contains("UNKNOWN_ITEM") || said.complaint.contains("nothing was changed") {
             Err(said.complaint)
         } else {
             Ok(said)
@@ -78,13 +78,13 @@ async fn opening_stock_is_imported_once(world: &World, desk: &Desk) {
     assert!(half.complaint.contains("50 of 51 rows are booked"), "{half:?}");
     desk.node(NODE, &["adjust", "POT-1", "-100", "--reason", "loss"]).await;
     let dry = run(import(&opening_file, &["--dry-run"])).await.answer;
-    assert_eq!((&dry["rows_booked_before"], &dry["rows_to_book"]), (&json!(50), &json!(1)), "{dry}");
+    assert_eq!((&dry["unchanged"], &dry["created"]), (&json!(50), &json!(1)), "{dry}");
     // Again: serial numbers that are here are no mistake, and what was missing is booked.
     let rest = run(import(&opening_file, &[])).await.answer;
-    assert_eq!((&rest["rows_booked_before"], &rest["booked_rows"]), (&json!(50), &json!(1)), "{rest}");
+    assert_eq!((&rest["unchanged"], &rest["created"]), (&json!(50), &json!(1)), "{rest}");
     let level = world.level(NODE, "POT-1").await;
     let again = run(import(&opening_file, &[])).await.answer;
-    assert_eq!((&again["rows_booked_before"], &again["booked_rows"]), (&json!(51), &json!(0)), "{again}");
+    assert_eq!((&again["unchanged"], &again["created"]), (&json!(51), &json!(0)), "{again}");
 
     // A corrected figure, or rows that came to it, are another content: nothing of it is booked.
     let corrected = file(world, "corrected.csv", &opening(7));
@@ -96,7 +96,7 @@ async fn opening_stock_is_imported_once(world: &World, desk: &Desk) {
     let past = file(world, "past.csv", "item,quantity,cost,lot,expiry\nMILK-1,1,1.00,L-0,2020-01-01\n");
     let try_past = ["import-stock", &past, "--currency", "GBP", "--name", "past", "--dry-run"];
     let refused = desk.try_node(NODE, &try_past).await;
-    let why = refused.answer["bad"][0]["why"].as_str().unwrap_or_default().to_owned();
+    let why = refused.answer["problems"][0]["message"].as_str().unwrap_or_default().to_owned();
     assert!(!refused.done && why.contains("until 2020-01-01"), "{refused:?}");
 }
 

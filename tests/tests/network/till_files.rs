@@ -33,7 +33,7 @@ async fn receipts_of_two_days_are_booked_once_though_tuesday_comes_first() {
     {
         let said = import(name, text).await;
         assert!(said.done, "{said:?}");
-        assert_eq!((&said.answer["booked"], &said.answer["booked_before"]), (&json!(booked), &json!(before)), "{name}");
+        assert_eq!((&said.answer["created"], &said.answer["unchanged"]), (&json!(booked), &json!(before)), "{name}");
     }
     assert_eq!((world.level(STORE, "MUG-1").await.on_hand, world.level(STORE, "POT-1").await.on_hand), (8, 9));
 
@@ -60,5 +60,5 @@ async fn receipts_of_two_days_are_booked_once_though_tuesday_comes_first() {
     let doubtful = "receipt,time,item,quantity,paid\nt-7,2026-11-24,NOPE,1,6.00\nt-8,2060-01-01,MUG-1,1,6.00\n";
     let noted = import("doubtful.csv", doubtful).await;
     let is_told = ["know item NOPE", "t-8 is dated in the future"].iter().all(|words| noted.complaint.contains(words));
-    assert!(noted.done && noted.answer["booked"] == 2 && is_told, "{noted:?}");
+    assert!(noted.done && noted.answer["created"] == 2 && is_told, "{noted:?}");
 }

@@ -70,25 +70,18 @@ pub async fn checked<E, Looking: Future<Output = Result<ChangePricesResponse, E>
     skips: bool,
     look: impl Fn(Vec<Price>) -> Looking,
 ) -> Result<Option<(Vec<Price>, PriceChange)>, E> {
-    loop {
-        if skips {
-            sheet.refuse_incomplete();
-        }
-        let count = sheet.rows.len();
-        if count == 0 || (!skips && !sheet.faults.is_empty()) {
-            return Ok(None);
-        }
+    let check = async |sheet: &Sheet<Price>| -> Result<_, E> {
         let (lines, prices): (Vec<u64>, Vec<Price>) = joined(&sheet.rows).0.into_iter().unzip();
+        if prices.is_empty() {
+            return Ok((None, Vec::new()));
+        }
         let ChangePricesResponse { change, faults } = look(prices.clone()).await?;
-        if faults.is_empty() {
-            return Ok(Some((prices, change.unwrap_or_default())));
-        }
-        let line = |at: u32| usize::try_from(at).ok().and_then(|at| lines.get(at)).copied().unwrap_or(0);
-        sheet.refuse(faults.into_iter().map(|fault| Fault::line(line(fault.at), fault.message)));
-        if sheet.rows.len() == count {
-            return Ok(None);
-        }
-    }
+        let line = |at: u32| lines.get(at as usize).copied().unwrap_or(0);
+        let faults = faults.into_iter().map(|fault| Fault::line(line(fault.at), fault.message));
+        Ok((Some((prices, change.unwrap_or_default())), faults.collect()))
+    };
+    let (checked, is_accepted) = sheet.check(skips, check).await?;
+    Ok(checked.filter(|_| is_accepted))
 }
 
 #[cfg(test)]

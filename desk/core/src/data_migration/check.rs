@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::OpeningStockLine;
 use stockmesh_proto::finance::v1::{AccountBalance, ChartAccount};
+use stockmesh_sheets::purchases::{HEADER, Joined};
 use stockmesh_types::BusinessDate;
 use stockmesh_types::gtin::lookup_code;
 
 use super::books::{self, Side};
-use super::rows::{Ordered, Purchase, Stock};
+use super::rows::{Ordered, Stock};
 use super::{At, Finding, Matter, Place, Read, Settings, Tables};
 
 /// A unit cost this many times the price usually means that the value of all units was entered as the unit cost.
@@ -243,31 +244,24 @@ impl Checks<'_> {
 
     fn documents(&mut self) {
         let (tables, date) = (&self.read.tables, self.settings.date);
-        let mut firsts: BTreeMap<&str, &At<Purchase>> = BTreeMap::new();
-        for at in &tables.purchases {
-            let first = *firsts.entry(&at.row.order.purchase_order_id).or_insert(at);
-            if at.row.line.quantity <= 0 || at.row.line.cost_minor < 0 {
-                self.add(Matter::Impossible, at.place, format!("{} units are still to come", at.row.line.quantity));
+        for Joined { order, places, conflicts } in tables.purchase_orders() {
+            let id = &order.purchase_order_id;
+            for (line, place) in order.lines.iter().zip(&places) {
+                let (units, item) = (line.quantity, line.stock_key.as_ref().map_or("", |key| key.item.as_str()));
+                if units <= 0 || line.cost_minor < 0 {
+                    self.add(Matter::Impossible, *place, format!("{units} units are still to come"));
+                } else if line.cost_minor == 0 {
+                    let message =
+                        format!("{units} units of {item} on {id} have no price: they would arrive without a value");
+                    self.add(Matter::Look, *place, message);
+                }
             }
-            if at.row.line.quantity > 0 && at.row.line.cost_minor == 0 {
-                let (line, id) = (&at.row.line, &at.row.order.purchase_order_id);
-                let item = line.stock_key.as_ref().map_or("", |key| key.item.as_str());
-                let message = format!(
-                    "{} units of {item} on {id} have no price: they would arrive without a value",
-                    line.quantity
-                );
-                self.add(Matter::Look, at.place, message);
+            for place in conflicts {
+                let message = format!("{id} has another {HEADER} on {}", self.named(places[0], place));
+                self.add(Matter::Impossible, place, message);
             }
-            if first.row.order != at.row.order {
-                let other = self.named(first.place, at.place);
-                let id = &at.row.order.purchase_order_id;
-                let message = format!("{id} has another supplier, site, day or currency on {other}");
-                self.add(Matter::Impossible, at.place, message);
-            }
-            let (order, expected) = (&at.row.order, BusinessDate::parse(&at.row.order.expected_date));
-            if first.place == at.place && expected.is_ok_and(|day| day < date) {
-                let message = format!("{} was expected on {}", order.purchase_order_id, order.expected_date);
-                self.add(Matter::Look, at.place, message);
+            if BusinessDate::parse(&order.expected_date).is_ok_and(|day| day < date) {
+                self.add(Matter::Look, places[0], format!("{id} was expected on {}", order.expected_date));
             }
         }
         let mut firsts: BTreeMap<&str, &At<Ordered>> = BTreeMap::new();

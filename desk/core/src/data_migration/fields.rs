@@ -1,8 +1,8 @@
-//! Columns of the tables that a migration imports. Those of items, prices and stock are shared with the other importers.
+//! Columns of the tables that a migration imports. Those of items, prices, stock and purchase orders are shared with the other importers.
 //!
 //! Must not know: the meaning of values.
 
-use stockmesh_sheets::fields::{CURRENCY, ITEM, ITEMS, PRICES, SITE, STOCK, TAX_PERCENT, UNITS};
+use stockmesh_sheets::fields::{CURRENCY, ITEM, ITEMS, PRICES, PURCHASE_ORDERS, STOCK, TAX_PERCENT, UNITS};
 use stockmesh_tables::{Field, Qualifier};
 
 use super::Kind;
@@ -24,24 +24,6 @@ const CUSTOMERS: &[Field] = &[
     Field::text("postal_code", "postcode|zip|zip code|plz|code postal"),
     Field::text("region", "state|county|province|bundesland"),
     Field::text("country", "country code|land|pays"),
-];
-const PURCHASE_ORDERS: &[Field] = &[
-    Field::text(
-        "purchase_order",
-        "po|po number|po no|order|order number|order no|bestellung|bestellnummer|bestellnr|commande",
-    )
-    .required(),
-    Field::text("supplier", "supplier id|supplier no|vendor|lieferant|lieferantennummer|lieferantennr|fournisseur")
-        .required(),
-    SITE.required(),
-    Field::day("expected", "expected date|delivery date|due|due date|liefertermin|livraison").required(),
-    ITEM,
-    UNITS,
-    Field::number("value", "cost|total cost|amount|line value|wert"),
-    Field::number("unit_cost", "unit price|price|purchase price|einkaufspreis|ek")
-        .qualified_by(Qualifier::OF_PRICES)
-        .instead_of("value"),
-    CURRENCY,
 ];
 const ORDERS: &[Field] = &[
     Field::text(
@@ -126,6 +108,7 @@ pub fn ignored(kind: Kind) -> &'static [&'static str] {
     match kind {
         Kind::Items => &["kit_components", "substitutes", "version"],
         Kind::Stock => &["pack", "grade", "owner", "life"],
+        Kind::PurchaseOrders => &["line", "line_expected_date", "owner"],
         _ => &[],
     }
 }

@@ -10,13 +10,14 @@ use stockmesh_proto::common::v1::{
     ChargeKind, DeliveryTerms, LinePrice, Order, OrderCharge, OrderLine, PartyRef, PaymentTerms, Place as Destination,
     ShortagePolicy, StockKey, TaxLine, TaxRegime,
 };
-use stockmesh_proto::coordinator::v1::{Item, PurchaseOrder, PurchaseOrderLine};
+use stockmesh_proto::coordinator::v1::{Item, PurchaseOrder};
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, GiftCard, PlaceOrderForCustomerRequest, Price};
 use stockmesh_proto::feed::v1::{
     OpeningStockLine, SupplierInvoiceLine, SupplierInvoiceReceived, VoucherLine, VoucherLineKind, VoucherRecorded,
 };
 use stockmesh_proto::finance::v1::ChartAccount;
 use stockmesh_proto::prices::{set_taxes, tax_like_goods};
+use stockmesh_sheets::purchases::Joined;
 use stockmesh_types::{Charge, LogTime};
 
 use super::books::{self, Side};
@@ -110,17 +111,6 @@ fn prices(rows: &[At<Price>], settings: &Settings) -> Vec<Piece> {
         Piece::new(Kind::Prices, places, &key, content, Part::Price(price))
     };
     known.into_iter().map(piece).collect()
-}
-
-fn purchase_orders(tables: &Tables) -> Vec<Piece> {
-    let piece = |rows: Vec<&At<super::rows::Purchase>>| {
-        let numbered =
-            |(line, at): (u32, &&At<super::rows::Purchase>)| PurchaseOrderLine { line, ..at.row.line.clone() };
-        let order = PurchaseOrder { lines: (1..).zip(&rows).map(numbered).collect(), ..rows[0].row.order.clone() };
-        let (key, content) = (order.purchase_order_id.clone(), order.encode_to_vec());
-        Piece::new(Kind::PurchaseOrders, places(&rows), &key, content, Part::PurchaseOrder(order))
-    };
-    grouped(&tables.purchases, |row| &row.order.purchase_order_id).into_iter().map(piece).collect()
 }
 
 /// The tax of a line, without its amount.
@@ -314,7 +304,10 @@ pub fn pieces(
         let part = Part::Stock(row.node.clone(), row.line.clone());
         pieces.push(Piece::new(Kind::Stock, vec![*place], &key, row.line.encode_to_vec(), part));
     }
-    pieces.extend(purchase_orders(tables));
+    pieces.extend(tables.purchase_orders().into_iter().map(|Joined { order, places, .. }| {
+        let (key, content) = (order.purchase_order_id.clone(), order.encode_to_vec());
+        Piece::new(Kind::PurchaseOrders, places, &key, content, Part::PurchaseOrder(order))
+    }));
     let customers =
         tables.customers.iter().filter_map(|at| Some((at.row.customer_id.as_str(), at.row.details.as_ref()?)));
     let orders = Orders { customers: customers.collect(), settings, entity };

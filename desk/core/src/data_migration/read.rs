@@ -7,12 +7,13 @@ use std::sync::Arc;
 use stockmesh_proto::coordinator::v1::Item;
 use stockmesh_proto::desk::v1::{Customer, GiftCard, Price};
 use stockmesh_sheets::prices::{self, Defaults};
+use stockmesh_sheets::purchases::{self, Joined, PurchaseRow};
 use stockmesh_sheets::stock::{self, Sites};
 use stockmesh_sheets::{Options, Sheet, items};
 use stockmesh_tables::{Fault, Faults, Layout, Matched, Opened, Row, Schema, Table};
 use stockmesh_types::BusinessDate;
 
-use super::rows::{self, Balance, Invoice, Ordered, Purchase, Stock, TypedTotal};
+use super::rows::{self, Balance, Invoice, Ordered, Stock, TypedTotal};
 use super::{At, Finding, Kind, Matter, Place, Settings, fields, plain};
 
 /// Extensions of files that hold tables.
@@ -61,7 +62,7 @@ pub struct Tables {
     pub(super) prices: Vec<At<Price>>,
     pub(super) customers: Vec<At<Customer>>,
     pub(super) stock: Vec<At<Stock>>,
-    pub(super) purchases: Vec<At<Purchase>>,
+    pub(super) purchases: Vec<At<PurchaseRow>>,
     pub(super) orders: Vec<At<Ordered>>,
     pub(super) balances: Vec<At<Balance>>,
     pub(super) invoices: Vec<At<Invoice>>,
@@ -69,9 +70,13 @@ pub struct Tables {
     pub(super) totals: Vec<At<TypedTotal>>,
 }
 
-#[cfg(test)]
 impl Tables {
+    pub(super) fn purchase_orders(&self) -> Vec<Joined<Place>> {
+        purchases::join(self.purchases.iter().map(|at| (at.place, &at.row)))
+    }
+
     /// Clears the rows' line numbers, which shift with any titles above them.
+    #[cfg(test)]
     pub(super) fn without_lines(&mut self) {
         fn forget<T>(rows: &mut [At<T>]) {
             rows.iter_mut().for_each(|at| at.place.line = 0);
@@ -161,7 +166,11 @@ impl Read {
         warnings.into_iter().for_each(|warning| self.find(Matter::Look, warning));
         let is_ignored = |heading: &&String| fields::ignored(kind).iter().any(|field| plain(field) == plain(heading));
         for heading in passed_over.iter().filter(is_ignored) {
-            let other = if kind == Kind::Items { "item import" } else { "import-stock" };
+            let other = match kind {
+                Kind::Items => "item import",
+                Kind::PurchaseOrders => "purchase import",
+                _ => "import-stock",
+            };
             self.find(Matter::Look, Fault::file(format!("column {heading} is left out: only `{other}` reads it")));
         }
         columns.extend(claimed.into_iter().map(|(_, heading)| ("units", heading)));
@@ -209,8 +218,19 @@ impl Read {
                 keep!(stock, sheet, |row| rows::stock(row, settings));
             }
             Kind::Customers => keep!(customers, |row| rows::customer(row, settings, options)),
-            Kind::PurchaseOrders => keep!(purchases, |row| rows::purchase(row, settings, options)),
-            Kind::Orders => keep!(orders, |row| rows::ordered(row, settings, options)),
+            // An order that was opened without one of its rows could not get it later.
+            Kind::PurchaseOrders => {
+                let mut sheet =
+                    purchases::read(opened, options, settings.currency, |site| rows::node_of(site, settings))?;
+                sheet.refuse_incomplete();
+                keep!(purchases, sheet, std::convert::identity);
+            }
+            Kind::Orders => {
+                let matched = Schema::new(fields::of(kind), &options.choices)?.read(opened)?;
+                let mut sheet = Sheet::grouped(matched, "order", |row| rows::ordered(row, settings, options));
+                sheet.refuse_incomplete();
+                keep!(orders, sheet, std::convert::identity);
+            }
             Kind::Balances => keep!(balances, |row| rows::balance(row, settings)),
             Kind::Invoices => keep!(invoices, |row| rows::invoice(row, settings, options)),
             Kind::GiftCards => keep!(gift_cards, |row| rows::gift_card(row, settings)),

@@ -5,12 +5,12 @@
 
 use rust_decimal::Decimal;
 use stockmesh_proto::common::v1::{Money, PaymentTerms, StockKey, UnitGroup};
-use stockmesh_proto::coordinator::v1::{Item, PurchaseOrder, PurchaseOrderLine};
+use stockmesh_proto::coordinator::v1::Item;
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, GiftCard, PostalAddress, Price};
 use stockmesh_proto::feed::v1::OpeningStockLine;
 use stockmesh_sheets::Options;
 use stockmesh_sheets::items::{ItemRow, MAX_DESCRIPTION};
-use stockmesh_sheets::stock::{StockRow, cost_minor, minor_of};
+use stockmesh_sheets::stock::{StockRow, minor_of};
 use stockmesh_tables::Row;
 use stockmesh_types::{BusinessDate, Country, Currency, ItemId, NodeId, OrderId, PartyId};
 
@@ -21,13 +21,6 @@ use super::{Kind, Settings, fields};
 pub struct Stock {
     pub node: String,
     pub line: OpeningStockLine,
-}
-
-/// A purchase order line, with the order's fields from the same row.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Purchase {
-    pub order: PurchaseOrder,
-    pub line: PurchaseOrderLine,
 }
 
 /// An order line, with the order's fields from the same row.
@@ -171,28 +164,6 @@ pub fn stock(row: StockRow, settings: &Settings) -> Stock {
             condition: condition.into(),
             cost: Some(cost),
             units: units.map(|units| UnitGroup { quantity, ..units }).into_iter().collect(),
-        },
-    }
-}
-
-pub fn purchase(row: &Row<'_>, settings: &Settings, options: &Options) -> Purchase {
-    let currency = currency_of(row, settings);
-    let quantity = row.must("units", row.whole("units"));
-    let item = options.code(row, "item", ItemId::check);
-    Purchase {
-        order: PurchaseOrder {
-            purchase_order_id: options.code(row, "purchase_order", OrderId::check),
-            supplier: options.code(row, "supplier", PartyId::check),
-            node: row.must("site", Some(site(row, "site", settings)).filter(|node| !node.is_empty())),
-            currency_code: currency.code().to_owned(),
-            expected_date: row.must("expected", row.day("expected").map(|day| day.to_string())),
-            ..PurchaseOrder::default()
-        },
-        line: PurchaseOrderLine {
-            stock_key: Some(StockKey { item, ..StockKey::default() }),
-            quantity,
-            cost_minor: cost_minor(row, quantity, currency).unwrap_or_default(),
-            ..PurchaseOrderLine::default()
         },
     }
 }

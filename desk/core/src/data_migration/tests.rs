@@ -178,6 +178,16 @@ fn source(name: &str, text: &str) -> Source {
 }
 
 #[test]
+fn an_order_with_an_unreadable_row_is_not_booked_without_it() {
+    let purchases =
+        "po,supplier,site,expected,item,units,value\np-1,s,dc-1,2027-06-15,A,5,1\np-1,s,dc-1,2027-06-15,A,x,1\n";
+    let orders = "order,customer,item,units,price\no-1,c-1,A,1,1.00\no-1,c-1,A\n";
+    let files = vec![source("purchases.csv", purchases), source("orders.csv", orders)];
+    let (report, steps) = rehearsed(files, &british(), &known());
+    assert_eq!((steps, report.wrong().len()), (Vec::new(), 4), "{:#?}", told(&report));
+}
+
+#[test]
 fn values_that_would_be_lost_are_told() {
     let files = vec![
         source("items.csv", "SKU,Weight (lbs),Kit components\nA,2,\nB,1,A:2\nC,0,\n"),

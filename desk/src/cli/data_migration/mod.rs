@@ -12,11 +12,12 @@ use std::path::{Path, PathBuf};
 
 use kit::rpc::Link;
 use stockmesh_desk_core::data_migration::{FILE_NAME, Settings, Source, Step};
+use stockmesh_imports::pipeline;
 use stockmesh_proto::desk::v1::ApproveMoveDocumentsRequest;
 use stockmesh_proto::desk::v1::move_in_service_client::MoveInServiceClient;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::output::OutputFormat;
-use stockmesh_service::{Cluster, ask, hint, say, table_import};
+use stockmesh_service::{Cluster, ask, files, hint, say};
 use stockmesh_types::{Currency, LogTime};
 
 use super::Failure;
@@ -75,8 +76,7 @@ fn settings(args: &MoveInArgs) -> Result<Settings, Failure> {
         let missing = || wrong(&path, &"it is not there: name the currency of the files with --currency, like GBP");
         return Ok(Settings::new(today, currency.ok_or_else(missing)?));
     }
-    let bytes = std::fs::read(&path).map_err(|error| wrong(&path, &error))?;
-    Settings::read(bytes, today, currency).map_err(|fault| wrong(&path, &fault))
+    Settings::read(files::bytes(&path)?, today, currency).map_err(|fault| wrong(&path, &fault))
 }
 
 fn sources(folder: &Path) -> Result<Vec<Source>, Failure> {
@@ -85,8 +85,7 @@ fn sources(folder: &Path) -> Result<Vec<Source>, Failure> {
         let path = entry.map_err(|error| wrong(folder, &error))?.path();
         if path.is_file() {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let bytes = std::fs::read(&path).map_err(|error| wrong(&path, &error))?;
-            sources.push(Source { name, bytes });
+            sources.push(Source { name, bytes: files::bytes(&path)? });
         }
     }
     Ok(sources)
@@ -112,7 +111,7 @@ fn write_bad_rows(folder: &Path, sources: &Path, rehearsed: &Rehearsed) -> Resul
     for (name, text) in rehearsed.report.bad_rows() {
         let path = folder.join(if name.ends_with(".csv") { name.to_owned() } else { format!("{name}.csv") });
         if text.lines().nth(1).is_some() || path.exists() {
-            table_import::write_bad_rows(&path, &text)?;
+            pipeline::write_bad_rows(&path, &text)?;
         }
     }
     Ok(())

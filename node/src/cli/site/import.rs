@@ -1,52 +1,44 @@
-//! Imports opening stock from a table. All bad rows are listed with their errors before anything is booked.
+//! `import-stock`: books the opening stock of a table, in receipts of up to [`ROWS_AT_ONCE`] rows.
 //!
-//! An import books receipts of up to [`ROWS_AT_ONCE`] rows. It first has the node validate them without booking, to find the rows that the node
-//! refuses. A dry run stops there. A receipt's number consists of the import's name, a digest of all rows of the file, and a counter. A second run
-//! books only the missing receipts. A file with different content under the same import name is refused before any of it is booked.
+//! A receipt's number consists of the import's name, a digest of all rows of the file, and a counter. A second run books only the missing receipts. A
+//! file with different content under the same import name is refused before any of it is booked.
 //!
 //! Must not know: how a node books receipts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use futures::{StreamExt, stream};
+use futures::{StreamExt, TryStreamExt, stream};
 use prost::Message;
-use serde_json::json;
 use sha2::{Digest, Sha256};
+use stockmesh_imports::pipeline::{Booking, Import, Importer, Plan, TableFlags, element_of};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
 use stockmesh_proto::node::v1::{ListReceiptsRequest, ReceiveStockRequest};
-use stockmesh_service::files::{self, FileError};
-use stockmesh_service::output::{Table, print};
+use stockmesh_service::ask;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::program::CallFlags;
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::{explain, field_of, known_reason};
-use stockmesh_service::table_import::{self, TableFlags};
-use stockmesh_service::{ask, hint};
+use stockmesh_service::status::field_of;
 use stockmesh_sheets::stock::{self, Sites, StockRow};
 use stockmesh_sheets::{Options, Sheet};
 use stockmesh_tables::{Fault, Faults, Opened};
-use stockmesh_types::{BusinessDate, Currency, OrderId, Reason};
+use stockmesh_types::{BusinessDate, Currency, LogTime, OrderId, Reason};
 
 use super::opening::{OpeningStock, corrected_lines};
 use crate::cli::Failure;
 use crate::cli::args::Target;
-use crate::cli::client::Client;
+use crate::cli::client::{Client, refusal};
 use crate::cli::items::HOW_TO_RANGE;
 
 /// Rows of one receipt.
 const ROWS_AT_ONCE: usize = 50;
-/// Receipts in flight. The node covers all waiting receipts with one sync.
-const RECEIPTS_AT_ONCE: usize = 16;
 /// Longest import name. A receipt number must fit the name, the content digest and the counter.
 const MAX_NAME: usize = 40;
 /// Digits of the content digest.
 const CONTENT_DIGITS: usize = 12;
-/// Bad rows that are listed.
-const MAX_LISTED: usize = 1_000;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ImportArgs {
@@ -97,7 +89,7 @@ fn read(
     (currency, site): (Currency, &str),
     today: BusinessDate,
 ) -> Result<Sheet<StockRow>, Faults> {
-    let mut sheet = stock::read(opened, options, currency, Sites::One(site))?;
+    let mut sheet = stock::read(opened, options, currency, Sites::One(site)).map_err(with_way_out)?;
     sheet.rows.retain(|(_, row)| row.quantity != 0 || row.cost.minor != 0);
     let (mut serials, mut faults) = (BTreeMap::new(), Vec::new());
     for (line, row) in &sheet.rows {
@@ -195,122 +187,112 @@ impl Before {
     }
 }
 
+struct Receipts<'a> {
+    client: &'a Client,
+    args: &'a ImportArgs,
+    node: String,
+    /// Start of the receipts' numbers.
+    prefix: String,
+    /// The rows that the digest covers. Those that the node refuses keep their place, so that the counters stay.
+    good: Vec<Good>,
+    booked: BTreeSet<usize>,
+}
+
+impl Receipts<'_> {
+    async fn receive(&self, number: usize, rows: &[Good], validate_only: bool) -> Result<(), Failure> {
+        let request = ReceiveStockRequest {
+            node: self.node.clone(),
+            request_id: new_request_id(),
+            receipt_id: format!("{}{number}", self.prefix),
+            kind: feed::ReceiptKind::OpeningStock.into(),
+            reference: self.args.name.clone(),
+            lines: rows.iter().map(|(_, row)| row.clone()).collect(),
+            inbound_id: String::new(),
+            validate_only,
+        };
+        ask!(self.client.cluster, NodeServiceClient, receive_stock, request)?;
+        Ok(())
+    }
+
+    /// The node names one bad row at a time, so the others are validated again without it.
+    async fn validate(&self, mut rows: Vec<Good>) -> Result<Vec<Fault>, Failure> {
+        let mut faults = Vec::new();
+        while !rows.is_empty() {
+            let Err(failure) = self.receive(0, &rows, true).await else { break };
+            let (status, reason) = refusal(failure)?;
+            let mut why = status.message().to_owned();
+            if reason == Reason::UnknownItem {
+                why = format!("{}: {HOW_TO_RANGE}", why.trim_end_matches(": register it, and wait for the link"));
+            }
+            let named = field_of(&status).and_then(|field| Some(element_of(&field, "lines")?.0));
+            let refused = named.filter(|at| *at < rows.len()).map_or(0..rows.len(), |at| at..at + 1);
+            faults.extend(rows.drain(refused).map(|(line, _)| Fault::line(line, format!("{why} [{}]", reason.code()))));
+        }
+        Ok(faults)
+    }
+}
+
+impl Importer for Receipts<'_> {
+    type Row = StockRow;
+    /// A receipt's counter and rows.
+    type Request = (usize, Vec<Good>);
+    const UNIT: &'static str = "rows";
+
+    async fn check(&self, sheet: &Sheet<StockRow>) -> Result<(Plan<Self::Request>, Vec<Fault>), Failure> {
+        let missing = receipts(&self.good, &self.booked, &sheet.faults.iter().map(|fault| fault.line).collect());
+        let validated = stream::iter(&missing).map(|(_, rows)| self.validate(rows.to_vec())).buffered(Self::IN_FLIGHT);
+        let mut faults: Vec<Fault> = validated.try_concat().await?;
+        if !self.args.add && !missing.is_empty() {
+            let earlier = OpeningStock::read(self.client, &self.node, &self.prefix).await?;
+            let corrected = corrected_lines(&sheet.matched.table);
+            for (line, row) in missing.iter().flat_map(|(_, rows)| rows.iter()) {
+                faults.extend(earlier.fault(*line, row, corrected.contains(line)));
+            }
+        }
+        let unbooked = receipts(&self.good, &self.booked, &BTreeSet::new());
+        let unchanged = self.good.len() - unbooked.iter().map(|(_, rows)| rows.len()).sum::<usize>();
+        let mut requests = missing.into_iter().map(|(number, rows)| (rows.len(), (number, rows.to_vec())));
+        // The first goes alone: what is wrong with all of them shows there.
+        let first = requests.next().into_iter().collect();
+        Ok((Plan { unchanged, ..Plan::new(vec![first, requests.collect()]) }, faults))
+    }
+
+    async fn book(&self, (number, rows): Self::Request) -> Result<Booking, Failure> {
+        self.receive(number, &rows, false).await.map(|()| Booking::Done)
+    }
+}
+
 pub(super) async fn run(args: &ImportArgs, call: &CallFlags) -> Result<(), Failure> {
-    let ImportArgs { target, file, currency, name, site, dry_run, add, table: flags } = args;
+    let ImportArgs { target, file, currency, name, site, dry_run, add: _, table: flags } = args;
     let client = &Client::new(target.clone(), call)?;
     OrderId::check(name)?;
     if name.len() > MAX_NAME {
         return Err(Failure::Usage(format!("--name has {} characters, at most {MAX_NAME}", name.len())));
     }
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    let today = BusinessDate::from_days(i64::try_from(now.as_secs() / 86_400).unwrap_or_default());
-    let (opened, node) = (files::opened(file)?, client.node().await?);
-    let options = Options { choices: flags.choices(), ..Options::default() };
-    let sheet = read(opened, &options, (*currency, site.as_deref().unwrap_or(&node)), today);
-    let Sheet { matched, rows, faults: mut bad, .. } =
-        sheet.map_err(|faults| table_import::refused(file, &with_way_out(faults)))?;
-    if let Some(site) = site.as_ref().filter(|_| matched.claimed.is_empty() && matched.heading_of("site").is_none()) {
-        return Err(FileError::wrong(file, format!("it has no column of sites, and none called {site}")).into());
-    }
-    table_import::tell(file, &matched);
-    let good: Vec<Good> = rows.into_iter().map(|(line, row)| (line, receipt_line(row))).collect();
-    let rows = good.len() + bad_lines(&bad).len();
+    let (import, node) = (Import { path: file, flags, dry_run: *dry_run, output: client.output }, client.node().await?);
+    let sheet = import.read(|opened, options| {
+        let sheet = read(opened, &options, (*currency, site.as_deref().unwrap_or(&node)), LogTime(now_ms()).date())?;
+        match site.as_ref().filter(|_| sheet.matched.claimed.is_empty() && sheet.matched.heading_of("site").is_none()) {
+            Some(site) => Err(Fault::file(format!("it has no column of sites, and none called {site}")).into()),
+            None => Ok(sheet),
+        }
+    })?;
+    let good: Vec<Good> = sheet.rows.iter().map(|(line, row)| (*line, receipt_line(row.clone()))).collect();
     let content = content_of(&good);
-    let Before { booked: booked_before, other } = Before::ask(client, &node, name, &content).await?;
-    // Where rows can't be read, nobody can say yet what the content is: they are told first.
-    if let Some(receipt) = other.as_ref().filter(|_| bad.is_empty() || flags.skips()) {
-        return Err(Failure::Other(anyhow::anyhow!(
+    let Before { booked, other } = Before::ask(client, &node, name, &content).await?;
+    match other {
+        None => {
+            import
+                .run(&Receipts { client, args, node, prefix: format!("{name}-{content}-"), good, booked }, sheet)
+                .await
+        }
+        // The content is not known before all rows can be read.
+        Some(_) if !sheet.faults.is_empty() && !import.skips() => Err(import.refusal(sheet)),
+        Some(receipt) => Err(Failure::other(format!(
             "another content was booked under the name {name} (receipt {receipt}): nothing of this file is booked. Correct what was \
              booked with `adjust`, and import rows that are new from a file of their own under another --name"
-        )));
+        ))),
     }
-    let receipt = |lines: Vec<feed::ReceiptLine>, number: usize, validate_only: bool| ReceiveStockRequest {
-        node: node.clone(),
-        request_id: new_request_id(),
-        receipt_id: format!("{name}-{content}-{number}"),
-        kind: feed::ReceiptKind::OpeningStock.into(),
-        reference: name.to_owned(),
-        lines,
-        inbound_id: String::new(),
-        validate_only,
-    };
-    let missing = if other.is_some() { Vec::new() } else { receipts(&good, &booked_before, &BTreeSet::new()) };
-    // Rows that were booked would be refused for it.
-    let check = |part| refused(client, part, |rows| receipt(rows, 0, true));
-    let mut checked = stream::iter(missing.iter().map(|(_, part)| check(part))).buffered(RECEIPTS_AT_ONCE);
-    while let Some(found) = checked.next().await {
-        bad.extend(found?);
-    }
-    drop(checked);
-    if !add && !missing.is_empty() {
-        let earlier = OpeningStock::read(client, &node, &format!("{name}-{content}-")).await?;
-        let corrected = corrected_lines(&matched.table);
-        for (line, row) in missing.iter().flat_map(|(_, part)| part.iter()) {
-            bad.extend(earlier.fault(*line, row, corrected.contains(line)));
-        }
-    }
-    let rows_of = |receipts: &[(usize, &[Good])]| receipts.iter().map(|(_, part)| part.len()).sum::<usize>();
-    let before = if other.is_some() { 0 } else { good.len() - rows_of(&missing) };
-    bad.sort_by_key(|fault| fault.line);
-    flags.write_bad_rows(file, &matched.table, &bad)?;
-    let skipped = bad_lines(&bad);
-    let count = skipped.len();
-    let listed = bad.iter().take(MAX_LISTED).map(|fault| json!({ "line": fault.line, "why": fault.told() }));
-    let listed: Vec<_> = listed.collect();
-    if count > 0 && (!flags.skips() || count == rows) {
-        let mut table = Table::new(&["line", "what is wrong"]);
-        for fault in bad.iter().take(MAX_LISTED) {
-            table.push(vec![fault.line.to_string(), fault.told()]);
-        }
-        let json = json!({
-            "rows": rows, "bad_rows": count, "bad": listed, "booked_rows": 0, "rows_booked_before": before,
-        });
-        print(client.output, &table, &json);
-        let way_out = if count == rows { "" } else { ". --skip-bad-rows FILE books the others" };
-        return Err(Failure::Other(anyhow::anyhow!("{count} of {rows} rows can't be booked; nothing was{way_out}")));
-    }
-    let missing = receipts(&good, &booked_before, &skipped);
-    let to_book = rows_of(&missing);
-    let mut booked = 0;
-    if !dry_run {
-        let (go_on, mut failed) = (AtomicBool::new(true), None);
-        let book = |(number, part): &(usize, &[Good])| {
-            let (request, rows) = (receipt(lines_of(part), *number, false), part.len());
-            async move {
-                ask!(client.cluster, NodeServiceClient, receive_stock, request)?;
-                Ok::<usize, Failure>(rows)
-            }
-        };
-        // The first goes alone: what is wrong with all of them shows there.
-        let (first, others) = missing.split_at(missing.len().min(1));
-        for some in [first, others] {
-            let wanted = some.iter().take_while(|_| go_on.load(Relaxed)).map(book);
-            let mut under_way = stream::iter(wanted).buffer_unordered(RECEIPTS_AT_ONCE);
-            // After a failure none begins, and what is under way is waited for: it is counted.
-            while let Some(done) = under_way.next().await {
-                match done {
-                    Ok(rows) => booked += rows,
-                    Err(failure) => {
-                        go_on.store(false, Relaxed);
-                        failed.get_or_insert(failure);
-                    }
-                }
-            }
-        }
-        if let Some(failure) = failed {
-            let so_far = before + booked;
-            hint!("{so_far} of {rows} rows are booked: the same file under the same name books the rest");
-            return Err(failure);
-        }
-    }
-    let mut table = Table::new(&["rows", "booked", "booked before", "to book"]);
-    table.push([rows, booked, before, to_book - booked].map(|count| count.to_string()).to_vec());
-    let json = json!({
-        "rows": rows, "bad_rows": count, "bad": listed, "booked_rows": booked, "rows_booked_before": before,
-        "rows_to_book": to_book - booked,
-    });
-    print(client.output, &table, &json);
-    Ok(())
 }
 
 /// Points a file without a column of units to the option for a column per site.
@@ -319,56 +301,6 @@ fn with_way_out(mut faults: Faults) -> Faults {
         fault.message.push_str(". If each site has a column, --site names this site's");
     }
     faults
-}
-
-fn bad_lines(faults: &[Fault]) -> BTreeSet<u64> {
-    faults.iter().map(|fault| fault.line).collect()
-}
-
-fn lines_of(part: &[Good]) -> Vec<feed::ReceiptLine> {
-    part.iter().map(|(_, row)| row.clone()).collect()
-}
-
-/// Finds the rows of a receipt that the node would refuse, with the reasons. Drops each refused row and checks the remaining rows again.
-async fn refused(
-    client: &Client,
-    part: &[Good],
-    request: impl Fn(Vec<feed::ReceiptLine>) -> ReceiveStockRequest,
-) -> Result<Vec<Fault>, Failure> {
-    let (mut rows, mut bad): (Vec<&Good>, _) = (part.iter().collect(), Vec::new());
-    while !rows.is_empty() {
-        let asked = request(rows.iter().map(|(_, row)| row.clone()).collect());
-        let asked: Result<_, Failure> =
-            async { Ok(ask!(client.cluster, NodeServiceClient, receive_stock, asked)?) }.await;
-        match asked {
-            Ok(_) => break,
-            Err(Failure::Status(status)) if known_reason(&status).is_some_and(refuses_row) => {
-                let at = field_of(&status).as_deref().and_then(line_named).filter(|at| *at < rows.len());
-                let mut why = explain(&status);
-                if known_reason(&status) == Some(Reason::UnknownItem) {
-                    why = format!("{}: {HOW_TO_RANGE}", why.trim_end_matches(": register it, and wait for the link"));
-                }
-                match at {
-                    Some(at) => bad.push(Fault::line(rows.remove(at).0, why)),
-                    // It is about all of them.
-                    None => bad.extend(rows.drain(..).map(|(line, _)| Fault::line(*line, why.clone()))),
-                }
-            }
-            Err(other) => return Err(other),
-        }
-    }
-    Ok(bad)
-}
-
-/// The line index in a field path like `lines[2].quantity`.
-fn line_named(field: &str) -> Option<usize> {
-    field.split_once("lines[")?.1.split_once(']')?.0.parse().ok()
-}
-
-/// Whether the refusal concerns the row itself, rather than a temporary condition.
-fn refuses_row(reason: Reason) -> bool {
-    use stockmesh_types::RejectKind;
-    !matches!(reason.kind(), RejectKind::Unavailable | RejectKind::ResourceExhausted | RejectKind::PermissionDenied)
 }
 
 #[cfg(test)]
@@ -455,6 +387,5 @@ mod tests {
         assert_eq!((good[0].1.quantity, good[0].1.cost.as_ref().unwrap().minor), (10, 1_250));
         assert_eq!((good[2].1.quantity, good[2].1.entered.as_ref().unwrap().quantity), (0, 3));
         assert!(bad[3].message.contains("line 6"), "{}", bad[3].message);
-        assert_eq!(line_named("lines[12].stock_key.item"), Some(12));
     }
 }
