@@ -169,7 +169,7 @@ impl Importer for Items<'_> {
             // The service compares a row's version even if nothing changes.
             items.extend((row.version.is_some() || !alike.contains(row.item.as_str())).then_some(item));
         }
-        let requests = requests(items, AT_ONCE);
+        let requests = requests(&items, AT_ONCE);
         let lines: BTreeMap<&str, u64> = sheet.rows.iter().map(|(line, row)| (row.item.as_str(), *line)).collect();
         let fault = |ItemProblem { item, reason, field, message }| {
             let is_barcode = column_of(&field) == "scan_codes" && sheet.matched.heading_of("scan_codes").is_none();

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use petgraph::algo::kosaraju_scc;
+use petgraph::graph::DiGraph;
 use stockmesh_proto::coordinator::v1::Item;
 
-/// Not met yet.
-const UNSEEN: usize = usize::MAX;
-
 /// Items that an item refers to.
-pub(super) fn named(item: &Item) -> impl Iterator<Item = &str> {
+fn named(item: &Item) -> impl Iterator<Item = &str> {
     let attributes = item.attributes.iter();
     attributes.flat_map(|all| {
         all.kit_components.iter().map(|part| part.item.as_str()).chain(all.substitutes.iter().map(String::as_str))
@@ -17,13 +16,17 @@ pub(super) fn named(item: &Item) -> impl Iterator<Item = &str> {
 
 /// Splits items into requests of at most `most`. Items without references keep their order. A cycle of references stays in one request. A cycle of
 /// more than `most` items is split, so its items must already be in the catalog.
-pub(super) fn requests(items: Vec<Item>, most: usize) -> Vec<Vec<Item>> {
-    let mut requests: Vec<Vec<Item>> = Vec::new();
-    let rings = rings(&items);
-    let mut items: Vec<Option<Item>> = items.into_iter().map(Some).collect();
-    for ring in rings {
-        let ring: Vec<Item> = ring.into_iter().filter_map(|at| items[at].take()).collect();
-        for part in ring.chunks(most) {
+pub(super) fn requests(items: &[Item], most: usize) -> Vec<Vec<Item>> {
+    let (mut graph, mut requests) = (DiGraph::<&Item, ()>::new(), Vec::<Vec<Item>>::new());
+    let nodes: BTreeMap<&str, _> = items.iter().map(|item| (item.item.as_str(), graph.add_node(item))).collect();
+    for item in items {
+        for needed in named(item).filter_map(|name| nodes.get(name)) {
+            graph.add_edge(*needed, nodes[item.item.as_str()], ());
+        }
+    }
+    for cycle in kosaraju_scc(&graph).into_iter().rev() {
+        let cycle: Vec<Item> = cycle.into_iter().map(|node| graph[node].clone()).collect();
+        for part in cycle.chunks(most) {
             match requests.last_mut() {
                 Some(last) if last.len() + part.len() <= most => last.extend_from_slice(part),
                 _ => requests.push(part.to_vec()),
@@ -31,51 +34,6 @@ pub(super) fn requests(items: Vec<Item>, most: usize) -> Vec<Vec<Item>> {
         }
     }
     requests
-}
-
-/// Groups the positions of items that refer to each other, directly or indirectly. Each group follows all groups that it refers to. Uses Tarjan's
-/// strongly connected components without recursion, because a chain may be as long as the file.
-fn rings(items: &[Item]) -> Vec<Vec<usize>> {
-    let places: BTreeMap<&str, usize> = (0..).zip(items).map(|(at, item)| (item.item.as_str(), at)).collect();
-    let names: Vec<Vec<usize>> =
-        items.iter().map(|item| named(item).filter_map(|name| places.get(name).copied()).collect()).collect();
-    let (mut rings, mut open, mut met) = (Vec::new(), Vec::new(), 0);
-    // When an item was met, the earliest open one that it leads to, and whether it is open.
-    let (mut order, mut low) = (vec![UNSEEN; items.len()], vec![UNSEEN; items.len()]);
-    let mut is_open = vec![false; items.len()];
-    for first in 0..items.len() {
-        // Items on the way, and how many of their names were followed.
-        let mut way = if order[first] == UNSEEN { vec![(first, 0)] } else { Vec::new() };
-        while let Some((at, followed)) = way.last_mut() {
-            let at = *at;
-            if *followed == 0 && order[at] == UNSEEN {
-                (order[at], low[at], is_open[at]) = (met, met, true);
-                met += 1;
-                open.push(at);
-            }
-            if let Some(next) = names[at].get(*followed).copied() {
-                *followed += 1;
-                if order[next] == UNSEEN {
-                    way.push((next, 0));
-                } else if is_open[next] {
-                    low[at] = low[at].min(order[next]);
-                }
-                continue;
-            }
-            way.pop();
-            if let Some((before, _)) = way.last() {
-                low[*before] = low[*before].min(low[at]);
-            }
-            if low[at] == order[at] {
-                let begins = open.iter().rposition(|of| *of == at).unwrap_or(0);
-                let mut ring = open.split_off(begins);
-                ring.iter().for_each(|of| is_open[*of] = false);
-                ring.sort_unstable();
-                rings.push(ring);
-            }
-        }
-    }
-    rings
 }
 
 #[cfg(test)]
@@ -95,10 +53,10 @@ mod tests {
 
     #[test]
     fn items_that_name_none_stay_in_order_and_long_chains_are_followed() {
-        let plain = requests((0..5).map(|n| item(n, &[])).collect(), 2);
+        let plain = requests(&(0..5).map(|n| item(n, &[])).collect::<Vec<_>>(), 2);
         let names: Vec<Vec<&str>> = plain.iter().map(|of| of.iter().map(|item| item.item.as_str()).collect()).collect();
         assert_eq!(names, [vec!["0", "1"], vec!["2", "3"], vec!["4"]]);
-        let chain = requests((0..100_000).map(|n| item(n, &[n + 1])).collect(), 1_000);
+        let chain = requests(&(0..100_000).map(|n| item(n, &[n + 1])).collect::<Vec<_>>(), 1_000);
         assert_eq!((chain.len(), chain[0][0].item.as_str()), (100, "99999"));
     }
 
@@ -110,20 +68,19 @@ mod tests {
             let items: Vec<Item> = names.iter().enumerate().map(|(n, names)| item(n, names)).collect();
             let mut there = BTreeSet::new();
             // Rings are shorter than that.
-            for request in requests(items, 24) {
+            for request in requests(&items, 24) {
                 there.extend(request.iter().map(|item| item.item.clone()));
                 for item in &request {
                     prop_assert!(named(item).all(|name| there.contains(name)), "{item:?}");
                 }
             }
             prop_assert_eq!(there.len(), 24);
-            let items: Vec<Item> = names.iter().enumerate().map(|(n, names)| item(n, names)).collect();
-            let mut there = BTreeSet::new();
-            for ring in rings(&items) {
-                there.extend(ring.iter().copied());
-                let known = ring.iter().flat_map(|at| &names[*at]).all(|name| there.contains(name));
-                prop_assert!(known, "{:?}", ring);
-            }
         }
+    }
+
+    #[test]
+    fn a_cycle_is_not_split_and_follows_what_it_names() {
+        let items = [item(0, &[1]), item(1, &[0, 2]), item(2, &[])];
+        assert_eq!(requests(&items, 2).iter().map(Vec::len).collect::<Vec<_>>(), [1, 2]);
     }
 }

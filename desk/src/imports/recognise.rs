@@ -8,7 +8,7 @@ use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
 use stockmesh_desk_core::sales::history;
 use stockmesh_desk_core::suppliers::price_list::TELLING_HEADINGS;
 use stockmesh_formats::kept::Kept;
-use stockmesh_formats::{Content, Unread};
+use stockmesh_formats::{Content, Options, Unread};
 use stockmesh_sheets::fields::{ITEM, RECEIPTS, UNITS};
 use stockmesh_tables::{Choices, Columns, Faults, Field, Opened, Schema};
 use stockmesh_types::Currency;
@@ -173,7 +173,9 @@ pub fn check_size(file: &[u8], chosen: Option<&Kind>, sites: &[String]) -> Resul
 
 /// The kind of a file, or why there is none. `sites` are their names and ids.
 pub fn kind(file: &[u8], currency: Option<Currency>, sites: &[String]) -> Result<&'static Kind, String> {
-    let reader = match stockmesh_formats::read(file.to_vec(), &Kept::default(), currency) {
+    let mut options = Options::default();
+    options.currency = currency;
+    let reader = match stockmesh_formats::read_with(file.to_vec(), &Kept::default(), &options) {
         Ok(understood) => of_content(&understood.content),
         Err(unread) => {
             let found = Opened::read(head(file).to_vec()).map(|opened| of_table(head(file), &opened, sites));

@@ -138,18 +138,10 @@ impl From<Unread> for Faults {
 /// # Errors
 /// The format is unknown, or the file has faults. All are listed, with their lines.
 pub fn understand(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
-    Ok(read(bytes, kept, currency)?)
+    Ok(read_with(bytes, kept, &Options { currency, ..Options::default() })?)
 }
 
-/// Like [`understand`], but distinguishes an unknown format from a faulty file.
-///
-/// # Errors
-/// See [`Unread`].
-pub fn read(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Unread> {
-    read_with(bytes, kept, &Options { currency, ..Options::default() })
-}
-
-/// Like [`read`], with all options.
+/// Like [`understand`], with all options. Distinguishes an unknown format from a faulty file.
 ///
 /// # Errors
 /// See [`Unread`].

@@ -164,15 +164,7 @@ impl Columns<'_> {
     /// # Errors
     /// The file holds no such table. All faults of the heading are listed, including unknown columns.
     pub fn read(&self, bytes: Vec<u8>) -> Result<Table, Faults> {
-        self.find(bytes, false)
-    }
-
-    /// Like [`Self::read`], from a file that is already open.
-    ///
-    /// # Errors
-    /// The file holds no such table.
-    pub fn read_from(&self, opened: Opened) -> Result<Table, Faults> {
-        self.find_in(opened, false)
+        self.table(self.grid_of(Opened::read(bytes)?)?, false)
     }
 
     /// Like [`Self::read`], but allows other columns.
@@ -180,7 +172,7 @@ impl Columns<'_> {
     /// # Errors
     /// The file holds no such table.
     pub fn pick(&self, bytes: Vec<u8>) -> Result<Table, Faults> {
-        self.find(bytes, true)
+        self.pick_from(Opened::read(bytes)?)
     }
 
     /// Like [`Self::pick`], from a file that is already open.
@@ -188,7 +180,7 @@ impl Columns<'_> {
     /// # Errors
     /// The file holds no such table.
     pub fn pick_from(&self, opened: Opened) -> Result<Table, Faults> {
-        self.find_in(opened, true)
+        self.table(self.grid_of(opened)?, true)
     }
 
     /// Whether a file holds such a table, among other columns.
@@ -198,14 +190,6 @@ impl Columns<'_> {
             Cells::Text(text) => self.separator(text).1,
             Cells::Book(sheets) => sheets.iter().any(|sheet| self.is_in(&sheet.grid)),
         }
-    }
-
-    fn find(&self, bytes: Vec<u8>, among_others: bool) -> Result<Table, Faults> {
-        self.find_in(Opened::read(bytes)?, among_others)
-    }
-
-    fn find_in(&self, opened: Opened, among_others: bool) -> Result<Table, Faults> {
-        self.table(self.grid_of(opened)?, among_others)
     }
 
     /// The cells of the text, or of the sheet that holds such a table.
