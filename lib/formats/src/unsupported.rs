@@ -46,7 +46,7 @@ pub(crate) fn iso_20022(element: &str) -> Option<Fault> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Kept, Unread, read};
+    use crate::{Kept, Options, Unread, read_with};
 
     #[test]
     fn a_format_that_is_not_read_is_refused_by_its_name() {
@@ -68,7 +68,9 @@ mod tests {
             ("<Document xmlns='urn:x:camt.054.001.08'><BkToCstmrDbtCdtNtfctn/></Document>", "camt.054, a notification"),
             ("<Document><CstmrCdtTrfInitn/></Document>", "pain.001, an order to pay"),
         ] {
-            let Err(Unread::Wrong(faults)) = read(text.into(), &Kept::default(), None) else { panic!("{text}") };
+            let Err(Unread::Wrong(faults)) = read_with(text.into(), &Kept::default(), &Options::default()) else {
+                panic!("{text}")
+            };
             assert!(faults.to_string().starts_with(&format!("it is {expected}")), "{faults}");
         }
     }
