@@ -138,18 +138,10 @@ impl From<Unread> for Faults {
 /// # Errors
 /// The format is unknown, or the file has faults. All are listed, with their lines.
 pub fn understand(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
-    Ok(read(bytes, kept, currency)?)
+    Ok(read_with(bytes, kept, &Options { currency, ..Options::default() })?)
 }
 
-/// Like [`understand`], but distinguishes an unknown format from a faulty file.
-///
-/// # Errors
-/// See [`Unread`].
-pub fn read(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Unread> {
-    read_with(bytes, kept, &Options { currency, ..Options::default() })
-}
-
-/// Like [`read`], with all options.
+/// Like [`understand`], with all options. Distinguishes an unknown format from a faulty file.
 ///
 /// # Errors
 /// See [`Unread`].
@@ -173,8 +165,7 @@ pub fn read_with_handling(bytes: Vec<u8>, kept: &Kept, options: &Options) -> Res
 fn recognise(bytes: Vec<u8>, kept: &Kept, options: &Options, handlings: &mut Handlings) -> Result<Understood, Unread> {
     let currency = options.currency;
     if let Some(invoice) = invoices::embedded(&bytes)? {
-        let Decoded { text, guess } = decode(&invoice)?;
-        guess.map_or(Ok(()), |guess| Err(guess.fault))?;
+        let text = stockmesh_tables::text(&invoice)?;
         size::check_markup(&text)?;
         return Ok(xml::read(&text, "Factur-X")?);
     }
