@@ -107,18 +107,6 @@ fn bytes(finance_id: &str, head: LedgerHead, signed_time_ms: i64) -> Vec<u8> {
     [b"stockmesh-head-v1".as_slice(), &length, finance_id.as_bytes(), &number, &head.hash.0, &time].concat()
 }
 
-/// Bytes as hexadecimal digits.
-#[must_use]
-pub fn to_hex(bytes: &[u8]) -> String {
-    hex::encode(bytes)
-}
-
-/// Reads hexadecimal digits; `None` for anything else.
-#[must_use]
-pub fn from_hex(text: &str) -> Option<Vec<u8>> {
-    hex::decode(text).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;

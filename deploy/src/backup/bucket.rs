@@ -22,6 +22,7 @@ use md5::{Digest as _, Md5};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::web::forms::encoded;
 
 use super::utc;
 
@@ -66,13 +67,6 @@ struct Version {
     is_latest: bool,
     /// It only says that the object was deleted.
     is_marker: bool,
-}
-
-fn escaped(text: &str, keeps_slash: bool) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || (keeps_slash && byte == b'/');
-    text.bytes()
-        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
-        .collect()
 }
 
 fn sha256(bytes: &[u8]) -> String {
@@ -200,9 +194,9 @@ impl Bucket {
         body: Vec<u8>,
     ) -> anyhow::Result<Request<Vec<u8>>> {
         let key = name.map(|name| format!("{}{name}", self.prefix)).unwrap_or_default();
-        let path = format!("{}/{}", self.root, escaped(&key, true));
+        let path = format!("{}/{}", self.root, encoded(&key).replace("%2F", "/"));
         let query =
-            query.iter().map(|(name, value)| format!("{name}={}", escaped(value, false))).collect::<Vec<_>>().join("&");
+            query.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect::<Vec<_>>().join("&");
         let (hash, time) = (sha256(&body), utc(now_ms(), "%Y%m%dT%H%M%SZ"));
         // Object lock demands a checksum, and this is the one that all servers know.
         let checksum = (method == "PUT" || method == "POST").then(|| BASE64_STANDARD.encode(Md5::digest(&body)));

@@ -51,19 +51,11 @@ pub fn random<const N: usize>() -> Result<[u8; N], KeyError> {
 /// Bytes as hexadecimal digits.
 #[must_use]
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// The way back.
-#[must_use]
-pub fn from_hex(text: &str) -> Option<Vec<u8>> {
-    let is_hex = text.len().is_multiple_of(2) && text.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let bytes = (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
-    if is_hex { bytes.collect() } else { None }
+    hex::encode(bytes)
 }
 
 fn key_of(text: &str) -> Option<[u8; KEY_BYTES]> {
-    from_hex(text).and_then(|key| key.try_into().ok())
+    hex::FromHex::from_hex(text).ok()
 }
 
 fn write_key(path: &Path, key: &str) -> Result<(), KeyError> {

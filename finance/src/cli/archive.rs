@@ -10,7 +10,6 @@ use stockmesh_service::{Cluster, ask};
 
 use super::client::{Failure, page_of};
 use super::show::{note, time};
-use crate::signing::to_hex;
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ArchiveCommand {
@@ -62,7 +61,7 @@ fn show(output: OutputFormat, entries: &[FeedEntry], head: Option<&FeedPosition>
         table.push(vec![seq.to_string(), at, decoded.business_date.clone(), shortened(&fact)]);
         rows.push(json!({
             "seq": seq, "time_ms": decoded.time_ms, "business_date": decoded.business_date, "fact": fact,
-            "body": to_hex(body), "hash": to_hex(hash),
+            "body": hex::encode(body), "hash": hex::encode(hash),
         }));
     }
     let head_seq = head.map_or(0, |head| head.seq);

@@ -15,7 +15,6 @@ use super::{refused, usage};
 use crate::arrivals::Log;
 use crate::backup::file;
 use crate::fold::{Fold, fold};
-use crate::signing::from_hex;
 use crate::store::{FileState, Finding, SignedHead, Verification, doubt_of, open_reader, verify as verify_books};
 use crate::verify_heads::{KeptHead, check_kept, check_signed};
 
@@ -185,8 +184,8 @@ fn read_heads(path: &Path) -> Result<Vec<KeptHead>, String> {
     let file: HeadsFile = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
     let head = |row: HeadRow| {
         let HeadRow { finance_id, number, hash, signed_time_ms, public_key, signature } = row;
-        let hash = from_hex(&hash).and_then(|bytes| ChainHash::from_bytes(&bytes))?;
-        let (public_key, signature) = (from_hex(&public_key)?, from_hex(&signature)?);
+        let hash = hex::decode(hash).ok().and_then(|bytes| ChainHash::from_bytes(&bytes))?;
+        let (public_key, signature) = (hex::decode(public_key).ok()?, hex::decode(signature).ok()?);
         let signed = SignedHead { head: LedgerHead { number, hash }, signed_time_ms, public_key, signature };
         Some(KeptHead { finance_id, signed })
     };

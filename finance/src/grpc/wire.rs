@@ -7,7 +7,6 @@ use stockmesh_proto::finance::v1 as wire;
 use stockmesh_service::page::encode_token;
 use stockmesh_types::FeedId;
 
-use crate::signing::to_hex;
 use crate::store::{Account, Page, SignedHead, StockRow, SuspenseRow};
 
 /// Token of the next page; empty on the last page.
@@ -101,7 +100,7 @@ pub(super) fn signed_head(finance_id: &str, signed: SignedHead) -> wire::SignedH
         number: head.number,
         hash: head.hash.to_string(),
         signed_time_ms,
-        public_key: to_hex(&public_key),
-        signature: to_hex(&signature),
+        public_key: hex::encode(public_key),
+        signature: hex::encode(signature),
     }
 }

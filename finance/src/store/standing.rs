@@ -107,7 +107,7 @@ pub(super) fn read_place(dir: &Path) -> Result<Option<ArchiveEnd>, StoreError> {
     };
     // It is written in place, without a sync: what a power cut left of it says nothing.
     let read = text.trim_end().split_once(' ').and_then(|(row, hash)| {
-        let hash = crate::signing::from_hex(hash).and_then(|bytes| ChainHash::from_bytes(&bytes))?;
+        let hash = hex::decode(hash).ok().and_then(|bytes| ChainHash::from_bytes(&bytes))?;
         Some(ArchiveEnd { row: row.parse().ok()?, hash })
     });
     Ok(read)

@@ -11,6 +11,8 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{FeedPosition, NodeEpochOpened};
 use stockmesh_proto::raft::v1::{NoteLateFacts, OpenNodeEpoch};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
+use uuid::Uuid;
+use uuid::fmt::Hyphenated;
 
 use super::records::MAX_RECOVERIES;
 use super::{LateFacts, Recovery, Standing, Work};
@@ -19,32 +21,16 @@ use crate::apply::{FIRST_EPOCH, Stop, Tx};
 
 /// The 16 bytes of a UUID, whatever its version.
 pub(crate) fn uuid(text: &str, field: &str) -> Result<[u8; 16], Reject> {
-    let wrong = || {
+    let id = Uuid::try_parse(text).ok().filter(|id| text.len() == Hyphenated::LENGTH && !id.is_nil());
+    id.map(Uuid::into_bytes).ok_or_else(|| {
         let shown: String = text.chars().take(80).collect();
         Reject::new(Reason::InvalidValue, format!("{shown:?} is not a UUID")).field(field)
-    };
-    let bytes = text.as_bytes();
-    if bytes.len() != 36 || [8, 13, 18, 23].iter().any(|at| bytes[*at] != b'-') {
-        return Err(wrong());
-    }
-    let mut id = [0; 16];
-    let mut digits = bytes.iter().filter(|byte| **byte != b'-').map(|byte| char::from(*byte).to_digit(16));
-    for byte in &mut id {
-        let (high, low) = (digits.next().flatten(), digits.next().flatten());
-        let (Some(high), Some(low)) = (high, low) else { return Err(wrong()) };
-        // Two digits of base 16 fit a byte.
-        *byte = u8::try_from(high * 16 + low).unwrap_or(0);
-    }
-    if digits.next().is_some() || id == [0; 16] {
-        return Err(wrong());
-    }
-    Ok(id)
+    })
 }
 
 /// A UUID as text.
 pub(crate) fn uuid_text(id: &[u8; 16]) -> String {
-    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    format!("{}-{}-{}-{}-{}", hex(&id[..4]), hex(&id[4..6]), hex(&id[6..8]), hex(&id[8..10]), hex(&id[10..]))
+    Uuid::from_bytes(*id).to_string()
 }
 
 fn position(position: &FeedPosition, field: &str) -> Result<Head, Reject> {

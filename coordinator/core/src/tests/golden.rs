@@ -26,10 +26,6 @@ fn path(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/tests/golden").join(name)
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn take<'a>(bytes: &mut &'a [u8], length: usize) -> &'a [u8] {
     let (head, tail) = bytes.split_at(length);
     *bytes = tail;
@@ -90,7 +86,7 @@ fn read_to_the_same_state(format: &str) -> State {
     for (index, entry) in &log {
         state.apply_logged(*index, entry).unwrap();
         if *index == half {
-            assert_eq!(hex(&state.digest()), half_digest, "up to {half}");
+            assert_eq!(hex::encode(state.digest()), half_digest, "up to {half}");
             let requests = |chunk: &SnapshotChunk| chunk.name.starts_with("requests/");
             assert_eq!(
                 state.snapshot().chunks().filter(requests).collect::<Vec<_>>(),
@@ -100,10 +96,10 @@ fn read_to_the_same_state(format: &str) -> State {
         }
     }
     audit(&state);
-    assert_eq!(hex(&state.digest()), end_digest);
+    assert_eq!(hex::encode(state.digest()), end_digest);
 
     let mut restored = State::restore(read_snapshot(&format!("{format}.snapshot"))).unwrap();
-    assert_eq!((restored.applied_index(), hex(&restored.digest())), (half, half_digest.to_owned()));
+    assert_eq!((restored.applied_index(), hex::encode(restored.digest())), (half, half_digest.to_owned()));
     for (index, entry) in log.iter().filter(|(index, _)| *index > half) {
         restored.apply(*index, &LogEntry::decode(entry.as_slice()).unwrap()).unwrap();
     }
@@ -164,7 +160,7 @@ fn write(name: &str, entries: &[(u64, LogEntry)], half: u64) {
         log.extend_from_slice(&bytes);
         state.apply(*index, entry).unwrap();
         if *index == half {
-            half_digest = hex(&state.digest());
+            half_digest = hex::encode(state.digest());
             for chunk in state.snapshot().chunks() {
                 snapshot.extend_from_slice(&u32::try_from(chunk.name.len()).unwrap().to_be_bytes());
                 snapshot.extend_from_slice(chunk.name.as_bytes());
@@ -175,7 +171,7 @@ fn write(name: &str, entries: &[(u64, LogEntry)], half: u64) {
             }
         }
     }
-    let digests = format!("{half_digest}\n{}\n{half}\n", hex(&state.digest()));
+    let digests = format!("{half_digest}\n{}\n{half}\n", hex::encode(state.digest()));
     std::fs::write(log_path, log).unwrap();
     std::fs::write(path(&format!("{name}.snapshot")), snapshot).unwrap();
     std::fs::write(path(&format!("{name}.digests")), digests).unwrap();

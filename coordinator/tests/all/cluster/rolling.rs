@@ -199,7 +199,7 @@ async fn a_replica_older_than_0_3_0_is_refused_until_its_upgrade() {
     group.leader().await;
     let identity = std::fs::read(group.data_dir(2).join("identity.json")).unwrap();
     let store = serde_json::from_slice::<serde_json::Value>(&identity).unwrap()["store"].as_str().unwrap().to_owned();
-    let store_id: Vec<u8> = (0..16).map(|at| u8::from_str_radix(&store[2 * at..2 * at + 2], 16).unwrap()).collect();
+    let store_id = hex::decode(store).unwrap();
     group.stop(2, Stop::Gracefully).await;
 
     let refusal = "replica 3 runs a release older than 0.3.0: upgrade it";

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use kit::config::Config;
-use kit::keys::{from_hex, hex};
+use kit::keys::hex;
 use kit::restore_log::{self, Entry};
 use kit::store::lists::{ListError, append, read};
 use kit::store::{Connection, StoreError, audit, params};
@@ -131,7 +131,7 @@ pub(super) fn replay(connection: &Connection, entry: &Entry) -> Result<(), Store
     let Some((name, salt, secret)) = entry.of::<(String, String, String)>(SECRET) else { return Ok(()) };
     let sql = "SELECT 1 FROM action WHERE subject = ?1 AND action = ?2 AND time_ms > ?3";
     let is_revoked = connection.exists(sql, params![Revocation::Password.subject(&name), ACTION, entry.time_ms])?;
-    match (tables::account(connection, &name)?, from_hex(&salt).zip(from_hex(&secret))) {
+    match (tables::account(connection, &name)?, hex::decode(salt).ok().zip(hex::decode(secret).ok())) {
         (Some(account), Some((salt, secret))) if !is_revoked => {
             tables::put(connection, &AccountRow { salt, secret, ..account })
         }

@@ -5,7 +5,6 @@
 use ring::hmac;
 
 const STEP_MS: i64 = 30_000;
-const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
 fn code_of(secret: &[u8], step: i64) -> u32 {
     let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret), &step.to_be_bytes());
@@ -25,9 +24,7 @@ pub fn step_of(secret: &[u8], typed: &str, now_ms: i64, last_step: i64) -> Optio
 /// Bytes in Base32 without padding, as apps take a secret.
 #[must_use]
 pub fn base32(bytes: &[u8]) -> String {
-    let bit = |at: usize| bytes.get(at / 8).map_or(0, |byte| usize::from(byte >> (7 - at % 8) & 1));
-    let letter = |first: usize| char::from(BASE32[(first..first + 5).fold(0, |all, at| all << 1 | bit(at))]);
-    (0..bytes.len() * 8).step_by(5).map(letter).collect()
+    data_encoding::BASE32_NOPAD.encode(bytes)
 }
 
 #[cfg(test)]

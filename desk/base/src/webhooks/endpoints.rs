@@ -177,7 +177,7 @@ pub fn delete(connection: &Connection, id: &str) -> Result<bool, StoreError> {
 /// Removes a webhook again, or replaces its secret again. The log has the secret as it is stored, encrypted.
 pub fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
     if let Some((id, secret, old_until_ms)) = entry.of::<(String, String, i64)>(ROTATED) {
-        return put_secret(connection, &id, &kit::keys::from_hex(&secret).unwrap_or_default(), old_until_ms);
+        return put_secret(connection, &id, &hex::decode(secret).unwrap_or_default(), old_until_ms);
     }
     entry.of::<String>(REMOVED).map_or(Ok(()), |id| delete(connection, &id).map(drop))
 }

@@ -382,7 +382,7 @@ async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Caus
     }
     let (subject, mut lines, files) = compose(&desk, &letter, mail.shop()).await?;
     lines.insert(0, say::greeting(&to.name));
-    let id = desk.keys.word(&key).iter().map(|byte| format!("{byte:02x}")).collect();
+    let id = kit::keys::hex(&desk.keys.word(&key));
     let (plain, html) = (lines.join("\n\n"), html! { @for line in &lines { p { (line) } } }.into_string());
     let draft = Draft { name: &to.name, address: &to.email, subject: &subject, plain, html, id, written_ms: now_ms() };
     // No retry mends an address. The order's page shows that the document was not mailed.

@@ -20,7 +20,7 @@ fn version(message: &DynamicMessage, part: &str) -> u64 {
 /// The tag of a part of an answer, by a hash of its text.
 #[must_use]
 pub fn tag(answer: &DynamicMessage, part: &str, hash: &[u8]) -> String {
-    let hash: String = hash.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let hash = hex::encode(&hash[..hash.len().min(8)]);
     format!("\"{}-{hash}\"", version(answer, part))
 }
 

@@ -50,24 +50,13 @@ pub fn are_similar(one: &str, other: &str) -> bool {
     if one != other && stem(one) != one && stem(other) != other && stem(one) == stem(other) {
         return false;
     }
-    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
-    let shorter = one.len().min(other.len());
+    let lengths = [one, other].map(|key| key.chars().count());
+    let shorter = lengths[0].min(lengths[1]);
     let edits = match shorter {
         ..5 => 0,
         5..12 => 1,
         _ => 2,
     };
-    is_within_edits(&one, &other, edits) || (shorter >= 8 && one[..shorter] == other[..shorter])
-}
-
-/// An edit adds, drops or replaces a letter, or swaps two.
-fn is_within_edits(one: &[char], other: &[char], edits: usize) -> bool {
-    let same = one.iter().zip(other).take_while(|(left, right)| left == right).count();
-    let (one, other) = (&one[same..], &other[same..]);
-    if one.is_empty() || other.is_empty() || edits == 0 {
-        return one.len().max(other.len()) <= edits;
-    }
-    let rest = |left: usize, right: usize| is_within_edits(&one[left..], &other[right..], edits - 1);
-    let is_swap = one.get(1) == other.first() && one.first() == other.get(1);
-    rest(1, 1) || rest(1, 0) || rest(0, 1) || (is_swap && rest(2, 2))
+    let is_typo = lengths[0].abs_diff(lengths[1]) <= edits && strsim::osa_distance(one, other) <= edits;
+    is_typo || (shorter >= 8 && (one.starts_with(other) || other.starts_with(one)))
 }

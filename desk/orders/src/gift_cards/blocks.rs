@@ -5,7 +5,7 @@
 
 use desk_catalog::items::codes_ending_in;
 use kit::approvals::{self, Decision, Kind, Request, Rules};
-use kit::keys::{Keys, from_hex, hex};
+use kit::keys::{Keys, hex};
 use kit::restore_log::{self, Entry};
 use kit::store::{Connection, Stop, StoreError, audit, columns, from_row, params};
 use serde::{Deserialize, Serialize};
@@ -68,7 +68,7 @@ from_row! { Replacement { card, id, successor, ending, program, currency, moved_
 
 /// The hash that a card's id stands for.
 pub fn key(card_id: &str) -> Vec<u8> {
-    from_hex(card_id).unwrap_or_default()
+    hex::decode(card_id).unwrap_or_default()
 }
 
 fn refuse(message: &str, field: &str) -> Stop {

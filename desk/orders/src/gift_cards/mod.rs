@@ -378,7 +378,7 @@ pub(crate) fn note_order(
 /// Takes an order's payment off its card again. A refund follows only such a payment: the desk repeats the refunds of those that it still has.
 fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
     let Some((card, id, order_id, minor)) = entry.of::<(String, String, String, i64)>(OF_ORDER) else { return Ok(()) };
-    let card = kit::keys::from_hex(&card).unwrap_or_default();
+    let card = hex::decode(card).unwrap_or_default();
     let sql = "SELECT 1 FROM gift_card_entry WHERE card = ?1 AND document = ?2 AND request_id = 'restored'";
     if minor > 0 && !connection.exists(sql, params![card, order_id])? {
         return Ok(());

@@ -4,6 +4,7 @@
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use ring::hmac;
+use subtle::ConstantTimeEq as _;
 
 /// Bytes of a hash.
 pub const HASH_BYTES: usize = 32;
@@ -48,7 +49,7 @@ pub fn hash(secret: &str, salt: &[u8], costs: Costs) -> Result<[u8; HASH_BYTES],
 /// Compares in constant time, so that timing does not reveal where the inputs differ.
 #[must_use]
 pub fn same(one: &[u8], other: &[u8]) -> bool {
-    one.len() == other.len() && one.iter().zip(other).fold(0, |differs, (a, b)| differs | (a ^ b)) == 0
+    one.ct_eq(other).into()
 }
 
 /// A badge code without blanks, hyphens and letter case: scanners and people add them.

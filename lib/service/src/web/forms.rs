@@ -2,44 +2,24 @@
 
 use hyper::HeaderMap;
 use hyper::header::COOKIE;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// Decodes the percent-encoded text of URLs and forms.
 #[must_use]
 pub fn decoded(text: &str) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let [first, after @ ..] = rest {
-        let pair = after.get(..2).and_then(|pair| std::str::from_utf8(pair).ok());
-        match (first, pair.and_then(|pair| u8::from_str_radix(pair, 16).ok())) {
-            (b'%', Some(byte)) => {
-                bytes.push(byte);
-                rest = &after[2..];
-                continue;
-            }
-            (b'+', _) => bytes.push(b' '),
-            _ => bytes.push(*first),
-        }
-        rest = after;
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
 /// Percent-encodes text for a URL. Only letters, digits and `-._~` are left as they are.
 #[must_use]
 pub fn encoded(text: &str) -> String {
-    let of = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(of).collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 /// Names and values of a form or query string, in order.
 pub fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
-    text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        (decoded(name), decoded(value))
-    })
+    form_urlencoded::parse(text.as_bytes()).into_owned()
 }
 
 /// A cookie.
@@ -74,6 +54,8 @@ mod tests {
             let sent = format!("x=1&q={}", encoded(text));
             assert_eq!(pairs(&sent).nth(1).unwrap(), ("q".to_owned(), text.to_owned()));
         }
+        assert_eq!(encoded("aZ9-._~ */ü"), "aZ9-._~%20%2A%2F%C3%BC");
+        assert_eq!(decoded("a+b%2B%zz%+5"), "a b+%zz% 5");
         let loose: Vec<_> = pairs("a=1+2&b&%zz=%e2%82&a=3").collect();
         assert_eq!((loose[0].1.as_str(), loose[1].1.as_str(), loose[3].1.as_str()), ("1 2", "", "3"));
     }

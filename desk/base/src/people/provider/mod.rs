@@ -21,7 +21,7 @@ use axum::http::{Request, StatusCode, Uri, header};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use kit::Desk;
 use kit::http::{Client, TrustError};
-use kit::keys::{KeyError, Keys, from_hex, hex, random};
+use kit::keys::{KeyError, Keys, hex, random};
 use kit::web::request::{encoded, query};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
@@ -197,7 +197,7 @@ impl Provider {
     /// # Errors
     /// [`Reason::SignInRefused`], with what is wrong.
     pub async fn finish(&self, keys: &Keys, cookie: &str, uri: &Uri) -> Result<Vouched, Reject> {
-        let sealed = from_hex(cookie).and_then(|sealed| keys.open_sealed(FLOWS.0, FLOWS.1, &sealed));
+        let sealed = hex::decode(cookie).ok().and_then(|sealed| keys.open_sealed(FLOWS.0, FLOWS.1, &sealed));
         let flow: Option<Flow> = sealed.and_then(|flow| serde_json::from_slice(&flow).ok());
         let is_fresh = |flow: &Flow| now_ms() - flow.begun_ms < FLOW_S * 1_000;
         let flow = flow.filter(is_fresh).ok_or_else(|| refused("this sign-in took too long, or began elsewhere"))?;

@@ -1,6 +1,5 @@
 //! Event signatures: HMAC-SHA256 over timestamp and body. The timestamp must be close to the current time.
 
-use kit::keys::from_hex;
 use ring::hmac;
 
 /// Longest difference between the time of an event and now, seconds.
@@ -14,7 +13,8 @@ pub fn is_signed(header: &str, body: &[u8], secrets: &[String], now_s: i64) -> b
         return false;
     }
     let signed = [time.as_bytes(), b".", body].concat();
-    let mut signatures = parts().filter(|(name, _)| *name == "v1").filter_map(|(_, signature)| from_hex(signature));
+    let mut signatures =
+        parts().filter(|(name, _)| *name == "v1").filter_map(|(_, signature)| hex::decode(signature).ok());
     signatures.any(|signature| {
         let fits = |secret: &String| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());

@@ -4,7 +4,6 @@
 
 use axum::http::{Method, Request, StatusCode};
 use kit::http::{Client, FetchError, json};
-use kit::keys::from_hex;
 use kit::web::request::encoded;
 use ring::hmac;
 use serde::de::DeserializeOwned;
@@ -216,7 +215,7 @@ impl Carrier for EasyPost {
     }
 
     async fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
-        let signed = signature.strip_prefix(SIGNED).and_then(from_hex).unwrap_or_default();
+        let signed = signature.strip_prefix(SIGNED).and_then(|digits| hex::decode(digits).ok()).unwrap_or_default();
         let fits = |secret: &String| {
             hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), body, &signed).is_ok()
         };

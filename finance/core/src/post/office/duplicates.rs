@@ -44,21 +44,7 @@ impl SeenInvoice {
 
 /// Whether two texts differ by one inserted, deleted or replaced character, or by two swapped neighbours.
 fn near(one: &str, other: &str) -> bool {
-    let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
-    let (short, long) = (short.as_bytes(), long.as_bytes());
-    let same = short.iter().zip(long).take_while(|(a, b)| a == b).count();
-    match long.len() - short.len() {
-        0 => {
-            let differs: Vec<usize> = (0..long.len()).filter(|at| short[*at] != long[*at]).collect();
-            match differs.as_slice() {
-                [_] => true,
-                [a, b] => *b == a + 1 && short[*a] == long[*b] && short[*b] == long[*a],
-                _ => false,
-            }
-        }
-        1 => short[same..] == long[same + 1..],
-        _ => false,
-    }
+    strsim::osa_distance(one, other) == 1
 }
 
 #[cfg(test)]
