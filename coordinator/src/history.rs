@@ -9,7 +9,7 @@ use stockmesh_proto::entry::Head;
 use stockmesh_proto::raft::v1::replica_service_client::ReplicaServiceClient;
 use stockmesh_proto::raft::v1::{GetFeedPieceRequest, GetFeedPieceResponse};
 use stockmesh_service::Dialer;
-use stockmesh_types::{FeedId, LogTime};
+use stockmesh_types::{FeedId, HOUR_MS, LogTime};
 use tokio::sync::watch;
 use tonic::Request;
 
@@ -24,7 +24,7 @@ const FIRST: Duration = Duration::from_secs(2);
 const LONGEST: Duration = Duration::from_secs(60);
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Entries that would expire within this time are not fetched.
-const MARGIN_MS: i64 = 3_600_000;
+const MARGIN_MS: i64 = HOUR_MS;
 
 /// Runs until the process goes down.
 pub async fn run(handle: Handle, dialer: Dialer, retention: Retention, mut shutdown: watch::Receiver<bool>) {

@@ -81,6 +81,7 @@ mod tests {
     use std::sync::Arc;
 
     use futures::FutureExt;
+    use stockmesh_types::DAY_MS;
 
     use super::*;
     use crate::driver::{self, Beginning, Driver, DriverOptions, SnapshotPolicy};
@@ -131,7 +132,6 @@ mod tests {
 
     #[test]
     fn what_a_government_changes_is_resolved_again() {
-        const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
         let calendar = Calendar { time_zone: "Europe/London".into(), ..Calendar::default() };
         let mut data = NetworkData { calendars: vec![calendar], ..NetworkData::default() };
         let now_ms = 1_795_000_000_000;

@@ -98,7 +98,7 @@ pub(crate) fn site_balances(
 pub(crate) fn card_takings(reader: &Reader, account: &Account) -> Result<(Vec<BankPart>, Vec<i64>), StoreError> {
     let lines = account.statements.iter().flat_map(Statement::numbered);
     let first_open = lines.filter(|(.., is_open)| *is_open).map(|(_, item, _)| item.date).min();
-    let Some(since) = first_open.map(|day| BusinessDate::from_days(day.days() - TAKINGS_DAYS)) else {
+    let Some(since) = first_open.map(|day| day.plus_days(-TAKINGS_DAYS)) else {
         return Ok(Default::default());
     };
     let (key, mut settled, mut fees) = (&account.key, BTreeMap::<(String, BusinessDate), i64>::new(), Vec::new());

@@ -271,7 +271,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     items.push(item("INTERCOMPANY", faults, notes));
     let grni = reader.balance_of(name, account(Role::Grni))?;
     let settings = reader.present_settings()?;
-    let due = |days: u32| BusinessDate::from_days(until.days() - i64::from(days));
+    let due = |days: u32| until.plus_days(-i64::from(days));
     let (mut faults, notes) = tied(&reader.grni_records(name)?, &grni, "goods received and not invoiced");
     faults.extend(shown(reader.overdue_receipts(name, due(settings.payables.invoice_days))?));
     let accrued = reader.balance_of(name, account(Role::LandedCostAccrual))?;

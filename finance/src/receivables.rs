@@ -85,7 +85,7 @@ pub fn terms_of(customer: Option<&Customer>, settings: &Receivables) -> Terms {
 /// The day on which an order is due.
 #[must_use]
 pub fn due_date(since: BusinessDate, terms: Terms) -> BusinessDate {
-    BusinessDate::from_days(since.days() + i64::from(terms.payment_days))
+    since.plus_days(i64::from(terms.payment_days))
 }
 
 /// A part of an order's open amount.

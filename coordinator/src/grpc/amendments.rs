@@ -9,6 +9,7 @@ use stockmesh_proto::coordinator::v1::{
     MoveOrderResponse,
 };
 use stockmesh_proto::raft::v1::{AcceptDoubleDelivery, AmendOrder, command};
+use stockmesh_service::clock;
 use stockmesh_service::status::to_status;
 use stockmesh_types::{Charge, OrderId, PrincipalKind};
 use tonic::{Request, Response, Status};
@@ -33,7 +34,7 @@ impl Amendments {
         let (live, asked) = (self.handle.state().clone(), moving(request));
         let preview = move |state: &State| {
             let index = decide::find_placed(&live.read(), &OrderId::new(&asked.order_id)?)?;
-            let now_ms = jiff::Timestamp::now().as_millisecond().max(state.log_time().0);
+            let now_ms = clock::now_ms().max(state.log_time().0);
             decide::preview_move(state, index, &asked, now_ms)
         };
         self.studies.run(preview).await

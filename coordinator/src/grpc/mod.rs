@@ -81,7 +81,7 @@ use stockmesh_service::access::owner_grants;
 use stockmesh_service::access::{Site, services_of};
 use stockmesh_service::principal::{Credentials, from_uri};
 use stockmesh_service::status::{explain, is_unsent, not_leader, reason_of, to_status};
-use stockmesh_service::{Caller, Channels, Dialer, MAX_MESSAGE_BYTES, Security};
+use stockmesh_service::{Caller, Channels, Dialer, MAX_MESSAGE_BYTES, Security, clock};
 use stockmesh_types::{NodeId, Principal, PrincipalKind, Reason, Reject, Role};
 use tokio::sync::watch;
 use tonic::metadata::{Ascii, MetadataValue};
@@ -212,7 +212,7 @@ impl Context {
         if !compute && !self.settings.needs_rates(order) {
             return Ok(Judged::default());
         }
-        let now_ms = jiff::Timestamp::now().as_millisecond();
+        let now_ms = clock::now_ms();
         let state = self.handle.state().read();
         self.settings.in_force(&state).taxes.judge(&state, order, compute, now_ms)
     }
@@ -220,7 +220,7 @@ impl Context {
     /// Effect of an amendment on the taxes of its order, as the order is now.
     async fn amended_taxes(&self, request: &AmendOrderRequest) -> Result<AmendedTaxes, Status> {
         self.linearize().await?;
-        let now_ms = jiff::Timestamp::now().as_millisecond();
+        let now_ms = clock::now_ms();
         let state = self.handle.state().read();
         self.settings.in_force(&state).taxes.amend(&state, request, now_ms).map_err(|reject| to_status(&reject))
     }
@@ -229,7 +229,7 @@ impl Context {
     fn holds(&self, order: &Order, price_signature: &str, mut named: Vec<i32>) -> Vec<i32> {
         if self.prices.is_governed() {
             let level = || self.handle.state().read().feature_level();
-            let now_ms = jiff::Timestamp::now().as_millisecond();
+            let now_ms = clock::now_ms();
             named.extend(self.prices.hold(order, price_signature, now_ms, level));
         }
         named

@@ -9,6 +9,7 @@ use stockmesh_proto::coordinator::v1::{
     UpdateNodesRequest, UpdateNodesResponse,
 };
 use stockmesh_proto::raft::v1::{RangeItems, RegisterNode, UpdateNodes, command};
+use stockmesh_service::clock;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
@@ -76,7 +77,7 @@ impl NetworkService for Network {
         self.linearize().await?;
         // A copy, so that `apply` does not wait for the count.
         let state = self.handle.state().copy();
-        let page = state.list_workloads(after, limit, jiff::Timestamp::now().as_millisecond().max(state.log_time().0));
+        let page = state.list_workloads(after, limit, clock::now_ms().max(state.log_time().0));
         Ok(Response::new(ListWorkloadsResponse { workloads: page.items, next_page_token: next(LIST, page.next) }))
     }
 

@@ -10,6 +10,7 @@ use stockmesh_proto::coordinator::v1::{
     TrySourcingRequest, TrySourcingResponse,
 };
 use stockmesh_proto::raft::v1::{SetBidPrices, SetNetworkData, command};
+use stockmesh_service::clock;
 use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject, RequestId};
 use tonic::{Request, Response, Status};
@@ -32,7 +33,7 @@ impl NetworkDataHandlers {
     /// Resolves time zone offsets for the years from log time on. A fresh group has no log time yet, and uses this machine's clock.
     fn resolve(&self, data: &mut NetworkData) {
         let log_ms = self.handle.state().read().log_time().0;
-        let now_ms = if log_ms > 0 { log_ms } else { jiff::Timestamp::now().as_millisecond() };
+        let now_ms = if log_ms > 0 { log_ms } else { clock::now_ms() };
         time_zones::resolve(data, now_ms);
     }
 }

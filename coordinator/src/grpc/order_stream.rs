@@ -24,6 +24,7 @@ use stockmesh_proto::coordinator::v1::{
     OrderOutcome, PlaceOrderRequest, PlaceOrdersRequest, PlaceOrdersResponse, PlacedOrder, QuoteOrderRequest,
     QuoteOrderResponse, RefusedOrder,
 };
+use stockmesh_service::clock;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{retry_delay, to_status};
 use stockmesh_types::{Principal, Reason, Reject};
@@ -111,7 +112,7 @@ impl OrderStreamService for OrderStreams {
             let known = || worked_out.lock().unwrap_or_else(PoisonError::into_inner);
             let overlay = known().pop().unwrap_or_default();
             // The log may have rested for hours: its time would be another day.
-            let now_ms = jiff::Timestamp::now().as_millisecond().max(state.log_time().0);
+            let now_ms = clock::now_ms().max(state.log_time().0);
             let placeable = if is_new { decide::check_placement(state, &overlay, &order, now_ms) } else { Ok(()) };
             let quoted = placeable.and_then(|()| decide::quote_at(state, &overlay, &order, now_ms));
             known().push(overlay);

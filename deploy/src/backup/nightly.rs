@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use stockmesh_office_proto::v1::BackupStatus;
 use stockmesh_service::clock::now_ms;
+use stockmesh_types::HOUR_MS;
 use tokio::process::Command;
 
 use super::key::RecoveryKey;
-use super::policy::{HOUR_MS, Outcome, Policy};
+use super::policy::{Outcome, Policy};
 use super::services::{found, hosted, run, text};
 use super::storage::Storage;
 use super::{PROGRAM, archive, log_copy, remove, service_logs, shown_time, upgrade};

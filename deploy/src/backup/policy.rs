@@ -11,7 +11,7 @@ use kit::keys::hex;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use stockmesh_service::time_zones;
-use stockmesh_types::DAY_MS;
+use stockmesh_types::{DAY_MS, HOUR_MS};
 
 use super::commands::first_line;
 use super::key::RecoveryKey;
@@ -21,7 +21,6 @@ use crate::folder::{self, Folder};
 
 pub(super) const OUTCOME: &str = "backups.json";
 pub(super) const ENDING: &str = ".backup";
-pub(super) const HOUR_MS: i64 = 3_600_000;
 /// Backups that are kept even if they share a day.
 const NEWEST: usize = 3;
 

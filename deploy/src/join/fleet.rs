@@ -5,7 +5,7 @@
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use stockmesh_types::{Principal, PrincipalKind, Reason, Reject};
+use stockmesh_types::{DAY_MS, Principal, PrincipalKind, Reason, Reject};
 
 use super::channel::Hello;
 use super::code::hash;
@@ -16,7 +16,7 @@ use crate::settings::{DESK, GROUP, MAIN, local, node_process_name, replica_name}
 /// With the main machine's, five.
 const MAX_REPLICAS: usize = 4;
 /// Time for which an expired code is remembered, so that its holder is told why it fails.
-const REMEMBER_MS: i64 = 7 * 86_400_000;
+const REMEMBER_MS: i64 = 7 * DAY_MS;
 const ID_DIGITS: usize = 8;
 
 /// The machines that joined a business, and its one-time codes.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use stockmesh_proto::coordinator::v1::{Member, MemberRole};
 use stockmesh_service::certs::{Authority, CertificateInfo, KeyRequest};
-use stockmesh_types::{PrincipalKind, Reason};
+use stockmesh_types::{HOUR_MS, PrincipalKind, Reason};
 use tokio::net::TcpListener;
 
 use super::channel::{self, Hello, Link};
@@ -17,8 +17,6 @@ use crate::certificates::{Certificates, principal};
 use crate::folder::{self, Folder};
 use crate::launcher::LAUNCHER;
 use crate::settings::{Overrides, Surroundings, lookup, remote};
-
-const HOUR_MS: i64 = 3_600_000;
 
 fn shop() -> Business {
     let mut business = Business::new([1, 2, 3, 4, 5]);

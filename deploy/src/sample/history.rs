@@ -60,11 +60,10 @@ fn file(items: &[Item], today: BusinessDate, days: Range<i64>) -> anyhow::Result
     let mut csv = String::from("date,site,channel,item,units,net,cost,order\n");
     let mut demands = BTreeMap::new();
     for offset in days {
-        let date = BusinessDate::from_days(today.days() + offset);
+        let date = today.plus_days(offset);
         let (_, month, day) = date.civil();
         let mut random = StdRng::seed_from_u64(SEED ^ date.days().unsigned_abs());
-        // 1970-01-01 was a Thursday.
-        let weekday = usize::try_from((date.days() + 3) % 7)?;
+        let weekday = date.weekday();
         let is_black_friday_week = month == 11 && day >= 23;
         let season = MONTHS[usize::try_from(month - 1)?] + if is_black_friday_week { 70 } else { 0 };
         let percent_paid = if is_black_friday_week || (month == 1 && day <= 14) { 80 } else { 100 };

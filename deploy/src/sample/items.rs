@@ -12,7 +12,7 @@ use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClie
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
 use stockmesh_service::Cluster;
-use stockmesh_types::{BusinessDate, Reason};
+use stockmesh_types::Reason;
 
 use super::catalog::{BUNDLES, CATEGORIES, Item, OWN_BRAND};
 use super::company::SITES;
@@ -139,7 +139,7 @@ pub(super) async fn publish(shop: &Shop) -> anyhow::Result<()> {
 /// Prices include VAT, at the rate of the item's tax class.
 pub(super) async fn set_prices(shop: &Shop) -> anyhow::Result<()> {
     // With a past, reductions have a lowest price of 30 days.
-    let from_date = BusinessDate::from_days(shop.today.days() - 420).to_string();
+    let from_date = shop.today.plus_days(-420).to_string();
     let price = |sku: &str, each_minor| Price {
         item: sku.into(),
         currency_code: CURRENCY.into(),

@@ -202,7 +202,7 @@ impl Shop {
     }
 
     fn in_days(&self, days: i64) -> String {
-        BusinessDate::from_days(self.today.days() + days).to_string()
+        self.today.plus_days(days).to_string()
     }
 }
 

@@ -5,7 +5,7 @@
 use std::fmt;
 
 use stockmesh_pricing::price::check_channel;
-use stockmesh_types::{Backoff, Reason, Reject, RoleGrant};
+use stockmesh_types::{Backoff, HOUR_MS, Reason, Reject, RoleGrant};
 
 /// Minimum password length, in characters: length makes guessing expensive.
 const MIN_PASSWORD: usize = 12;
@@ -17,7 +17,7 @@ const FREE_ATTEMPTS: u32 = 5;
 const WAIT: Backoff = Backoff::doubling(10_000, LONGEST_WAIT_MS);
 const LONGEST_WAIT_MS: i64 = 900_000;
 /// Failed attempts are forgotten after this long without an attempt.
-const FORGOTTEN_MS: i64 = 3_600_000;
+const FORGOTTEN_MS: i64 = HOUR_MS;
 
 /// Refuses a name that would be invalid in the records of other services.
 ///

@@ -14,6 +14,7 @@ use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::{GetNetworkDataRequest, NetworkData, SetNetworkDataRequest, Zone};
+use stockmesh_types::time::SHORT_WEEKDAYS;
 use stockmesh_types::{Reason, Reject};
 
 use super::pages::{self, VERSION};
@@ -21,7 +22,6 @@ use super::{ADDRESS, DISPATCH, SHOW, texts as say};
 
 const SET: &str = "stockmesh.coordinator.v1.NetworkDataService/SetNetworkData";
 const TRANSIT: Field = Field::number("transit_days", say::TRANSIT_DAYS, 0, 60);
-const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
 pub struct Network {
     data: NetworkData,
@@ -64,7 +64,11 @@ fn time_zone(visitor: &Visitor) -> &str {
 /// Names of a site's two cut-offs, and then of its weekdays.
 fn names(site: &SiteProfile) -> [String; 9] {
     std::array::from_fn(|at| {
-        format!("{}.{}", site.node, ["ship", "pickup"].iter().chain(&WEEKDAYS).nth(at).unwrap_or(&"").to_lowercase())
+        format!(
+            "{}.{}",
+            site.node,
+            ["ship", "pickup"].iter().chain(&SHORT_WEEKDAYS).nth(at).unwrap_or(&"").to_lowercase()
+        )
     })
 }
 
@@ -76,7 +80,7 @@ fn cut_offs(names: &[String; 9]) -> [Field<'_>; 2] {
 }
 
 fn days(names: &[String; 9]) -> impl Iterator<Item = (u32, Field<'_>)> {
-    (1..).zip(names[2..].iter().zip(WEEKDAYS).map(|(name, label)| Field::checkbox(name, label)))
+    (1..).zip(names[2..].iter().zip(SHORT_WEEKDAYS).map(|(name, label)| Field::checkbox(name, label)))
 }
 
 fn site_card(visitor: &Visitor, editor: &Editor, site: &SiteProfile) -> Html {
@@ -108,7 +112,7 @@ fn page(visitor: &Visitor, network: &Network, editor: &Editor) -> Reply {
 
 fn clock(minute: u32) -> String {
     // A time field ends at 23:59.
-    if minute == 0 { String::new() } else { format!("{:02}:{:02}", minute.min(1_439) / 60, minute.min(1_439) % 60) }
+    if minute == 0 { String::new() } else { stockmesh_types::time::clock(minute.min(1_439)) }
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
@@ -145,7 +149,7 @@ async fn change(visitor: &Visitor, network: &Network, editor: &Editor, request_i
         let chosen = Dispatch { weekdays, ship_minute: editor.minute(&ship)?, pickup_minute: editor.minute(&pickup)? };
         let words = |one: &Dispatch| {
             let days: Vec<&str> =
-                (1..).zip(WEEKDAYS).filter(|(day, _)| one.weekdays.contains(day)).map(|(_, name)| name).collect();
+                (1..).zip(SHORT_WEEKDAYS).filter(|(day, _)| one.weekdays.contains(day)).map(|(_, name)| name).collect();
             format!("{}; ships {}; pickup {}", days.join(" "), clock(one.ship_minute), clock(one.pickup_minute))
         };
         changes.push((

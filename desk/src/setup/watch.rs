@@ -18,13 +18,13 @@ use stockmesh_proto::coordinator::v1::GetClusterStatusRequest;
 use stockmesh_proto::coordinator::v1::cluster_service_client::ClusterServiceClient;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::{Cluster, Dialer};
-use stockmesh_types::{Backoff, Principal, PrincipalKind, Reason, Reject};
+use stockmesh_types::{Backoff, DAY_MS, Principal, PrincipalKind, Reason, Reject};
 use tonic::transport::Channel;
 
 use super::texts as say;
 
 /// Time for which a notice stays a problem, unless it is dismissed.
-const SHOWN_MS: i64 = 24 * 3_600_000;
+const SHOWN_MS: i64 = DAY_MS;
 /// Audit action of an undone change.
 const UNDONE: &str = "business.change_undone";
 /// Audit action of a dismissed notice. Its subject is the notice's id.

@@ -14,7 +14,7 @@ use kit::web::{Cell, ExportFormat, Head, Reply, Table, Tone, badge, card, export
 use maud::{Html, html};
 use stockmesh_desk_core::cases::{Cause, Subject, Topic};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{ExceptionCode, Reject};
+use stockmesh_types::{ExceptionCode, HOUR_MS, Reject};
 
 use super::acts::{ADDRESS, MOST, way_fields, written};
 use super::board::{Board, Open, look};
@@ -23,7 +23,7 @@ use super::{SHOW, case_page, exception_page, refunds, site_approvals, texts as s
 use crate::alerts::subjects::{Names, Reference};
 
 /// A cut-off this close is highlighted.
-const SOON_MS: i64 = 3_600_000;
+const SOON_MS: i64 = HOUR_MS;
 
 pub type Pages = kit::web::state::Pages<Board>;
 

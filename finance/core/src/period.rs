@@ -44,7 +44,7 @@ impl Period {
     /// Its last day.
     #[must_use]
     pub fn last_day(self) -> BusinessDate {
-        BusinessDate::from_days(self.next().first_day().days() - 1)
+        self.next().first_day().plus_days(-1)
     }
 
     /// The next period.
@@ -76,7 +76,7 @@ impl Period {
 #[must_use]
 pub fn months_after(day: BusinessDate, months: i64) -> BusinessDate {
     let month = Period::of(day).plus(months);
-    BusinessDate::from_days(month.first_day().days() + day.civil().2 - 1).min(month.last_day())
+    month.first_day().plus_days(day.civil().2 - 1).min(month.last_day())
 }
 
 impl fmt::Display for Period {

@@ -14,8 +14,7 @@ use crate::store::{OpenItem, Reader, StoreError};
 const CASH_DAYS: i64 = 35;
 
 pub(super) fn items(reader: &Reader, entity: &str, until: BusinessDate) -> Result<[Checked; 2], StoreError> {
-    let (terms, before) =
-        (reader.present_settings()?.settlement, |days: i64| BusinessDate::from_days(until.days() - days));
+    let (terms, before) = (reader.present_settings()?.settlement, |days: i64| until.plus_days(-days));
     let (mut differences, mut notes, mut old, mut currencies) = (Vec::new(), Vec::new(), Vec::new(), BTreeSet::new());
     for account in accounts(reader)?.into_iter().filter(|account| account.key.entity == entity) {
         let (key, balance) = (&account.key, &account.balance);

@@ -14,7 +14,7 @@ pub(super) fn exported(output: OutputFormat, out: &Path, bytes: u64) {
 
 /// Formats a time for people. An invalid time is shown as its number.
 pub(super) fn time(time_ms: i64) -> String {
-    jiff::Timestamp::from_millisecond(time_ms).map_or_else(|_| time_ms.to_string(), |time| time.to_string())
+    stockmesh_service::moment::text(time_ms)
 }
 
 /// A line for people below a table.

@@ -20,7 +20,7 @@ use std::fmt::Write as _;
 use stockmesh_finance_core::Entry;
 use stockmesh_finance_core::accounts::with_entity;
 use stockmesh_service::text::blanked;
-use stockmesh_types::{BusinessDate, FeedId};
+use stockmesh_types::FeedId;
 
 use super::plain::{entity_parts, lines, order_of};
 use super::{ExportError, Pieces, each_entry};
@@ -63,7 +63,7 @@ pub(super) fn write<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
         Some(part) => pieces.push(&transaction(entry, part)),
         None => Ok(()),
     })?;
-    let day_after = BusinessDate::from_days(last.days() + 1);
+    let day_after = last.plus_days(1);
     for account in &accounts {
         let name = with_entity(&account.name, &parts[&account.entity]);
         let balance = decimal(account.debit_minor - account.credit_minor, account.currency);

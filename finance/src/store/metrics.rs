@@ -33,7 +33,7 @@ impl Steps {
     /// First day of a step.
     #[must_use]
     pub fn first_day(&self, step: usize) -> BusinessDate {
-        BusinessDate::from_days(self.from.days() + i64::try_from(step).unwrap_or(0) * self.days)
+        self.from.plus_days(i64::try_from(step).unwrap_or(0) * self.days)
     }
 
     /// Number of steps.

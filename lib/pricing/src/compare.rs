@@ -69,7 +69,7 @@ fn difference(
     let item = line.stock_key.as_ref().map(|key| key.item.clone()).unwrap_or_default();
     let together = units.get(item.as_str()).copied().unwrap_or(line.quantity);
     let mut nearest: Option<(i64, i64)> = None;
-    for day in [terms.day, BusinessDate::from_days(terms.day.days() - 1)] {
+    for day in [terms.day, terms.day.plus_days(-1)] {
         let market = Market { channel: terms.channel, currency: terms.currency, day };
         let Some(listed) = listed_item(line).and_then(|item| list.charged(item, &market)) else { continue };
         let told_minor = seen_minor(&price, listed.taxes_inside);

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
+use stockmesh_types::BusinessDate;
 
 /// Days since 1970-01-01.
 pub type Day = i64;
@@ -11,8 +12,7 @@ const ALL_WEEK: u8 = 0x7f;
 
 /// Whether `day` is one of `weekdays`. Bit 0 is Monday, and no bit means every day.
 fn falls_on(weekdays: u8, day: Day) -> bool {
-    // Day 0 was a Thursday.
-    weekdays & ALL_WEEK == 0 || weekdays & (1 << (day + 3).rem_euclid(7)) != 0
+    weekdays & ALL_WEEK == 0 || weekdays & (1 << BusinessDate::from_days(day).weekday()) != 0
 }
 
 /// The first of `weekdays` on or after `day`. Bit 0 is Monday, and no bit means every day.

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
-use stockmesh_types::DAY_MS;
+use stockmesh_types::{DAY_MS, HOUR_MS};
 
 use crate::clock::now_ms;
 
@@ -29,7 +29,7 @@ const MAGIC: &[u8; 8] = b"SMCHANG1";
 const SEGMENT: &str = "changes";
 const GAP: &str = "gap";
 const SEGMENT_BYTES: usize = 16 << 20;
-const SEGMENT_MS: i64 = 3_600_000;
+const SEGMENT_MS: i64 = HOUR_MS;
 const SYNC_DELAY: Duration = Duration::from_millis(500);
 /// Age at which files go, even if no backup has pruned them.
 const KEEP_MS: i64 = 30 * DAY_MS;

@@ -39,7 +39,7 @@ fn add_formats(environment: &mut Environment<'static>) {
     environment.add_filter("spaced", |word: &str| word.replace('_', " "));
     environment.add_filter("time", |ms: i64| if ms == 0 { String::new() } else { moment::text(ms) });
     environment.add_filter("minute", |ms: i64| LogTime(ms).to_string());
-    environment.add_filter("clock", |minute: u32| format!("{:02}:{:02}", minute / 60, minute % 60));
+    environment.add_filter("clock", stockmesh_types::time::clock);
     environment.add_filter("weekday", |day: &str| {
         day.parse::<Date>().map_or_else(|_| day.to_owned(), |date| date.strftime("%a %-d %b").to_string())
     });

@@ -4,7 +4,7 @@
 
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_types::{BusinessDate, LogTime, Reject};
+use stockmesh_types::{DAY_MS, LogTime, Reject};
 
 use crate::archive::Archive;
 use crate::change::Change;
@@ -16,7 +16,7 @@ use crate::requests::{self, Recall};
 use crate::state::NodeState;
 
 /// Age beyond which a till's time comes from a wrong clock, or from a file of history. Such a fact counts when it is reported.
-const OLDEST_MS: i64 = 366 * 86_400_000;
+const OLDEST_MS: i64 = 366 * DAY_MS;
 
 /// The time that a command states for itself.
 fn reported_ms(command: &Command) -> Option<i64> {
@@ -155,7 +155,7 @@ impl NodeState {
         changes.iter().cloned().for_each(|change| self.absorb(change));
         self.set_position(self.position() + facts.len() as u64);
         // A clock that goes back does not reach a day that the feed has ended.
-        let first_open = self.meta().marked_day.map(|day| BusinessDate::from_days(day.days() + 1));
+        let first_open = self.meta().marked_day.map(|day| day.plus_days(1));
         let business_date = first_open.map_or(context.business_date, |first| first.max(context.business_date));
         let template = EntryBody {
             time_ms: time.0,

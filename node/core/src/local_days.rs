@@ -26,11 +26,12 @@ impl LocalDays {
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_types::HOUR_MS;
+
     use super::*;
 
     #[test]
     fn days_end_by_the_clock_of_the_site() {
-        const HOUR_MS: i64 = 3_600_000;
         // 2026-11-21T12:00:00Z.
         let noon = 1_795_262_400_000;
         let auckland =

@@ -7,13 +7,13 @@
 //!
 //! Must not know: a clock. Each command brings the time.
 
-use stockmesh_types::{LogTime, Reason, Reject, RequestId};
+use stockmesh_types::{DAY_MS, LogTime, Reason, Reject, RequestId};
 
 use crate::archive::Archive;
 use crate::request_stamp::{BodyHash, RequestStamp};
 
 /// How long a request is remembered, by the time in its id.
-pub const REMEMBERED_MS: i64 = 24 * 60 * 60 * 1_000;
+pub const REMEMBERED_MS: i64 = DAY_MS;
 /// Maximum requests remembered; the oldest are evicted first.
 pub const CAPACITY: usize = 1_000_000;
 /// Maximum evictions per new request: the work stays bounded, yet the set can shrink.

@@ -49,4 +49,4 @@ pub use reject::{Reason, Reject, RejectKind};
 pub use role::{Role, RoleGrant};
 pub use split::{Charge, ChargedTax};
 pub use stock_key::{Grade, StockKey};
-pub use time::{BusinessDate, DAY_MS, LogTime};
+pub use time::{BusinessDate, DAY_MS, HOUR_MS, LogTime, MINUTE_MS};

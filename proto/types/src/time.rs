@@ -6,8 +6,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::reject::{Reason, Reject};
 
+/// A minute, ms.
+pub const MINUTE_MS: i64 = 60_000;
+/// An hour, ms.
+pub const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// A day in UTC, ms. A local day can be an hour shorter or longer.
-pub const DAY_MS: i64 = 86_400_000;
+pub const DAY_MS: i64 = 24 * HOUR_MS;
+
+/// In the order of [`BusinessDate::weekday`].
+pub const WEEKDAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+/// In the order of [`BusinessDate::weekday`].
+pub const SHORT_WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+
+/// A minute of the day as `09:30`.
+#[must_use]
+pub fn clock(minute: u32) -> String {
+    format!("{:02}:{:02}", minute / 60, minute % 60)
+}
 
 /// Milliseconds since 1970-01-01T00:00:00Z. In the coordinator: the maximum of all stamps in the log so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -30,7 +45,7 @@ impl LogTime {
 /// For people: `2026-11-21 14:05 UTC`.
 impl fmt::Display for LogTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let minute = self.0.div_euclid(60_000).rem_euclid(24 * 60);
+        let minute = self.0.div_euclid(MINUTE_MS).rem_euclid(24 * 60);
         write!(f, "{} {:02}:{:02} UTC", self.date(), minute / 60, minute % 60)
     }
 }
@@ -83,6 +98,33 @@ impl BusinessDate {
     #[must_use]
     pub fn civil(self) -> (i64, i64, i64) {
         civil_from_days(self.days)
+    }
+
+    /// The date so many days later; earlier if they are negative.
+    #[must_use]
+    pub fn plus_days(self, days: i64) -> Self {
+        Self { days: self.days + days }
+    }
+
+    /// The first day of the month that lies `months` after this date's.
+    #[must_use]
+    pub fn month_start(self, months: i64) -> Self {
+        let (year, month, _) = self.civil();
+        let month = month - 1 + months;
+        Self { days: days_from_civil(year + month.div_euclid(12), month.rem_euclid(12) + 1, 1) }
+    }
+
+    /// The last day of this date's month.
+    #[must_use]
+    pub fn month_end(self) -> Self {
+        self.month_start(1).plus_days(-1)
+    }
+
+    /// Days since Monday, 0 to 6.
+    #[must_use]
+    pub fn weekday(self) -> usize {
+        // 1970-01-01 was a Thursday.
+        (self.days + 3).rem_euclid(7) as usize
     }
 }
 
@@ -153,6 +195,19 @@ mod tests {
             ["", "2011-02-29", "2011-13-01", "2011-00-01", "2011-01-00", "2011-1-1", "11-01-2011", "2011/01/04"]
         {
             assert_eq!(BusinessDate::parse(wrong).unwrap_err().reason, Reason::InvalidDate, "{wrong:?}");
+        }
+    }
+
+    #[test]
+    fn months_and_weekdays_follow_the_calendar() {
+        for (date, weekday, previous_start, end) in [
+            ("2024-02-10", "Saturday", "2024-01-01", "2024-02-29"),
+            ("2027-01-31", "Sunday", "2026-12-01", "2027-01-31"),
+            ("1969-12-01", "Monday", "1969-11-01", "1969-12-31"),
+        ] {
+            let date = BusinessDate::parse(date).unwrap();
+            assert_eq!(WEEKDAYS[date.weekday()], weekday);
+            assert_eq!([date.month_start(-1), date.month_end()].map(String::from), [previous_start, end]);
         }
     }
 

@@ -12,7 +12,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_service::{Cluster, Dialer, Security};
 use stockmesh_sim::network::config::{DESK_PROCESS, MAILS};
 use stockmesh_sim::network::{ServiceKind, clients};
-use stockmesh_types::{BusinessDate, LogTime};
+use stockmesh_types::LogTime;
 
 use crate::bookkeeping::{Person, assert_shows, filled};
 use crate::customers::{ask, bytes_at};
@@ -85,7 +85,7 @@ async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
     let dialer = Dialer::new(Security::load(&ca.files_of(DESK_PROCESS), false).unwrap());
     let as_desk = Cluster::new(dialer, vec![address], Duration::from_secs(10));
     let today = LogTime(now_ms()).date();
-    let before_date = BusinessDate::from_days(today.days() + 1).to_string();
+    let before_date = today.plus_days(1).to_string();
     let erasure = &EraseCustomerDetailsRequest { before_date: before_date.clone(), ..Default::default() };
     let erase =
         |channel| async move { BillingServiceClient::new(channel).erase_customer_details(erasure.clone()).await };
@@ -208,7 +208,7 @@ async fn a_guests_invoice_names_who_ordered_and_is_erased_with_the_customers() {
     assert!(file.contains("R-3") && sam.iter().all(|part| !file.contains(part)), "{file}");
 
     // The invoices on account are not paid, and keep their recipients.
-    let before_date = BusinessDate::from_days(LogTime(now_ms()).date().days() + 1).to_string();
+    let before_date = LogTime(now_ms()).date().plus_days(1).to_string();
     tina.call("BillingService/EraseCustomerDetails", json!({ "before_date": before_date, "customer": jo })).await;
     assert_eq!([named(1).await, named(2).await, named(3).await], [sam, moved, ["", ""]]);
     let own = tina.call("BillingService/GetCustomerDetails", json!({ "customer": "order:WEB-4" })).await;

@@ -7,7 +7,7 @@ use stockmesh_office_proto::v1::ImportSalesRequest;
 use stockmesh_office_proto::v1::sales_service_client::SalesServiceClient;
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::DESK_PROCESS;
-use stockmesh_types::{BusinessDate, LogTime};
+use stockmesh_types::LogTime;
 
 use crate::access::json_of;
 use crate::desk::{Desk, rows};
@@ -22,7 +22,7 @@ const BUYER: usize = 1;
 const CONTROLLER: usize = 2;
 
 pub fn date(days_from_today: i64) -> String {
-    BusinessDate::from_days(LogTime(now_ms()).date().days() + days_from_today).to_string()
+    LogTime(now_ms()).date().plus_days(days_from_today).to_string()
 }
 
 fn choosing(proposals: &[&Value]) -> Value {

@@ -106,7 +106,7 @@ async fn the_price_of_a_group_or_country_is_only_for_its_customers() {
     // The hat cost 60.00, then 48.00 for five days, and now has 30 % off.
     let all = shop.ok(&shop.mia, "PriceService/GetItemPrices", json!({ "item": MUG })).await;
     let today = BusinessDate::parse(all["prices"][0]["from_date"].as_str().unwrap()).unwrap();
-    let [from, until] = [19, 15].map(|days| BusinessDate::from_days(today.days() - days).to_string());
+    let [from, until] = [19, 15].map(|days| today.plus_days(-days).to_string());
     shop.set_prices(&[with(listed("HAT", 4_800), json!({ "from_date": from, "until_date": until }))]).await;
     shop.promote(
         "hats",

@@ -17,7 +17,7 @@ use stockmesh_proto::node::v1::{SellAtCounterRequest, VoidSaleRequest};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::field_of;
 use stockmesh_sim::network::DESK;
-use stockmesh_types::{BusinessDate, LogTime, PrincipalKind};
+use stockmesh_types::{LogTime, PrincipalKind};
 use tonic::Status;
 
 use crate::desk::{Desk, rows};
@@ -29,7 +29,7 @@ const STORE: &str = "store-1";
 const NONE: &str = "(none)";
 
 pub fn in_days(days: i64) -> String {
-    BusinessDate::from_days(LogTime(now_ms()).date().days() + days).to_string()
+    LogTime(now_ms()).date().plus_days(days).to_string()
 }
 
 async fn list(world: &World, by: SalesBy) -> ListSalesResponse {

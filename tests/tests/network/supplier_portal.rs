@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::DESK_PROCESS;
-use stockmesh_types::{BusinessDate, LogTime};
+use stockmesh_types::LogTime;
 
 use crate::access::json_of;
 use crate::customers::ask;
@@ -19,7 +19,7 @@ const SENDING: &str = "/purchase-orders/sending";
 const DECIDE: &str = "/purchase-orders/supplier-change";
 
 fn day(ahead: i64) -> String {
-    BusinessDate::from_days(LogTime(now_ms()).date().days() + ahead).to_string()
+    LogTime(now_ms()).date().plus_days(ahead).to_string()
 }
 
 fn has(text: &str, parts: &[&str]) {

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use stockmesh_proto::raft::v1::Command;
-use stockmesh_types::{Reason, Reject, RequestId};
+use stockmesh_types::{DAY_MS, Reason, Reject, RequestId};
 
 use super::{Stop, Tx};
 use crate::answer::{Answer, Part};
@@ -20,7 +20,7 @@ use crate::tables::Remembered;
 pub(crate) const MAX_REMEMBERED: usize = 100_000;
 
 /// How long a request is remembered.
-pub(super) const WINDOW_MS: i64 = 24 * 60 * 60 * 1_000;
+pub(super) const WINDOW_MS: i64 = DAY_MS;
 
 /// How far the time in an id may be ahead of log time. At this check log time includes the entry's stamp, however long the group was idle.
 const AHEAD_MS: i64 = 5 * 60 * 1_000;

@@ -75,9 +75,8 @@ pub fn try_sourcing(
 fn as_if_now(state: &State, order: Order, committed_ms: i64) -> Order {
     let Some(delivery) = &order.delivery else { return order };
     let since = state.log_time().date().days() - stockmesh_types::LogTime(committed_ms).date().days();
-    let [deliver_by, ship_by] = [&delivery.deliver_by, &delivery.ship_by].map(|day| {
-        BusinessDate::parse(day).map(|day| BusinessDate::from_days(day.days() + since).to_string()).unwrap_or_default()
-    });
+    let [deliver_by, ship_by] = [&delivery.deliver_by, &delivery.ship_by]
+        .map(|day| BusinessDate::parse(day).map(|day| day.plus_days(since).to_string()).unwrap_or_default());
     Order { delivery: Some(DeliveryTerms { deliver_by, ship_by, ..delivery.clone() }), ..order }
 }
 

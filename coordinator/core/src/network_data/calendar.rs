@@ -1,9 +1,7 @@
 //! Calendars in local time. Offsets are data: no replica asks its machine for a time zone.
 
 use stockmesh_proto::coordinator::v1 as api;
-use stockmesh_types::{BusinessDate, DAY_MS};
-
-const MINUTE_MS: i64 = 60 * 1_000;
+use stockmesh_types::{BusinessDate, DAY_MS, MINUTE_MS};
 
 /// Monday to Friday.
 const WORKING_DAYS: u8 = 0b001_1111;
@@ -47,8 +45,7 @@ pub(super) fn weekday_bits(weekdays: &[u32], none: u8) -> u8 {
 
 /// Whether a day's day of the week is among some bits.
 pub(super) fn on_weekday(bits: u8, day: i64) -> bool {
-    // 1970-01-01 was a Thursday.
-    bits & (1 << (day + 3).rem_euclid(7)) != 0
+    bits & (1 << BusinessDate::from_days(day).weekday()) != 0
 }
 
 impl Calendar {

@@ -7,15 +7,13 @@ use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::{
     ChannelTerms, HandlingCosts, NetworkData, SiteTerms, SourcingProfile, WeightStep, Zone as ZoneData,
 };
-use stockmesh_types::{Quantity, country_code};
+use stockmesh_types::{HOUR_MS, Quantity, country_code};
 
 use super::Rule;
 use super::calendar::{Calendar, Days, on_weekday, weekday_bits};
 use super::protection::Protection;
 use crate::decide::sourcing::{Cost, MICRO};
 
-/// Milliseconds of an hour.
-const HOUR_MS: i64 = 60 * 60 * 1_000;
 /// Days ahead to search a site for capacity and collections.
 const HORIZON_DAYS: i64 = 60;
 /// Days ahead to search for a carrier's delivery day.

@@ -22,7 +22,7 @@ mod table;
 use std::collections::BTreeMap;
 
 use stockmesh_proto::coordinator::v1::Reservation;
-use stockmesh_types::{Quantity, Reject};
+use stockmesh_types::{DAY_MS, Quantity, Reject};
 
 pub(crate) use commands::too_few;
 pub(crate) use saved::ReservationRecord;
@@ -35,7 +35,7 @@ use crate::page::{Page, page};
 /// documents.
 pub(crate) const MAX_HOLDS: usize = 500_000;
 /// Maximum lifetime of a reservation, including extensions, milliseconds.
-pub(crate) const MAX_LIFE_MS: i64 = 24 * 60 * 60 * 1_000;
+pub(crate) const MAX_LIFE_MS: i64 = DAY_MS;
 
 impl State {
     /// Units held by a reservation, by stock key and node. Empty once the reservation has ended.

@@ -10,7 +10,7 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_types::{BusinessDate, LogTime, Reason};
+use stockmesh_types::{LogTime, Reason};
 
 use super::audit::audit;
 use super::world::{START_MS, World, key, order};
@@ -18,7 +18,7 @@ use crate::{Answer, ExceptionFilter};
 
 /// A day of the tests: `n` days after the first.
 pub fn day(n: i64) -> String {
-    BusinessDate::from_days(LogTime(START_MS).date().days() + n).to_string()
+    LogTime(START_MS).date().plus_days(n).to_string()
 }
 
 pub fn line(line: u32, item: &str, quantity: i64) -> api::PurchaseOrderLine {

@@ -42,7 +42,7 @@ use stockmesh_service::access::{Site, judge};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::link::too_old;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{NodeId, Reason, Reject, RequestId};
+use stockmesh_types::{DAY_MS, NodeId, Reason, Reject, RequestId};
 use tonic::service::RoutesBuilder;
 
 use crate::outbox::{self, Links, Sent};
@@ -53,9 +53,9 @@ const DECIDE: &str = "stockmesh.desk.v1.DecisionService/Decide";
 /// Decision level of release 0.3.0. A node below it is refused.
 const OLDEST_LEVEL: u32 = 3;
 /// How long a decision may take to reach its site.
-const LASTS_MS: i64 = 24 * 3_600_000;
+const LASTS_MS: i64 = DAY_MS;
 /// How long a notice waits for a site that is offline.
-const NOTICE_LASTS_MS: i64 = 30 * 24 * 3_600_000;
+const NOTICE_LASTS_MS: i64 = 30 * DAY_MS;
 /// Maximum size of a decision, bytes.
 const MAX_BYTES: usize = 4 * 1_024;
 /// Maximum size of a decision that lists stock or serial numbers, bytes.

@@ -5,6 +5,7 @@ use prost::Message;
 use stockmesh_proto::desk::v1::{Decision, DecisionOutcome, DecisionState, MattersOfNode};
 use stockmesh_proto::feed::v1::CountRequest;
 use stockmesh_proto::feed::v1::site_decision::About;
+use stockmesh_types::DAY_MS;
 
 use super::kinds;
 
@@ -63,7 +64,7 @@ const LATE_MS: i64 = 600_000;
 /// How long a decision that was carried out stays listed. Its effect reaches the desk later, by way of finance.
 pub const LISTED_DONE_MS: i64 = 300_000;
 /// How long an outcome stays listed that somebody must read. It outlasts a weekend.
-pub const LISTED_UNREAD_MS: i64 = 3 * 24 * 3_600_000;
+pub const LISTED_UNREAD_MS: i64 = 3 * DAY_MS;
 /// Entries that a listed decision keeps of each of its lists.
 const BRIEF: usize = 20;
 

@@ -16,7 +16,7 @@ use stockmesh_service::access::owner_grants;
 use stockmesh_service::access::secret::{Costs, code_hash, hash, plain_code};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant, is_person, same_person};
+use stockmesh_types::{HOUR_MS, Principal, PrincipalKind, Reason, Reject, RoleGrant, is_person, same_person};
 
 use super::approvers::check_newcomer;
 use super::badges::{self, HashedPin};
@@ -30,7 +30,6 @@ pub const SET_PASSWORD: &str = "/set-password";
 const LINK_MS: i64 = 72 * HOUR_MS;
 /// Longest overlap of two keys: 30 days.
 const MAX_OVERLAP_HOURS: u32 = 720;
-const HOUR_MS: i64 = 3_600_000;
 
 /// Whether somebody has all roles of an owner, by an account, a group of the identity provider or a certificate.
 pub fn is_owner(credentials: &Credentials) -> bool {

@@ -17,14 +17,14 @@ use stockmesh_service::Caller;
 use stockmesh_service::access::secret::{Costs, hash, same};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant};
+use stockmesh_types::{HOUR_MS, Principal, PrincipalKind, Reason, Reject, RoleGrant};
 use tokio::sync::Semaphore;
 
 use super::provider::{Provider, Vouched};
 use super::tables::{self, AccountRow, Proven, Session};
 
 /// How long a session lasts: a working day.
-pub(crate) const SESSION_MS: i64 = 12 * 3_600_000;
+pub(crate) const SESSION_MS: i64 = 12 * HOUR_MS;
 /// Passwords that are hashed at a time: each takes some 19 MiB.
 const AT_ONCE: usize = 4;
 /// Wrong attempts of the last hour, by name or address.

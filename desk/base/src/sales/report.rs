@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kit::Desk;
 use kit::store::{Connection, Row, StoreError, params, to_json};
 use stockmesh_desk_core::sales::rollup::{ALL, Cover, Window};
-use stockmesh_desk_core::sales::{Books, Figures, Sums, days_after};
+use stockmesh_desk_core::sales::{Books, Figures, Sums};
 use stockmesh_office_proto::v1::{
     ListSalesRequest, ListSalesResponse, SalesBy, SalesFigures, SalesProgress, SalesRow, SalesSort, SalesTotal,
 };
@@ -261,8 +261,7 @@ fn item_cover(
     windows: &[Window],
 ) -> Result<Cover, StoreError> {
     let cover = Cover::of(from, to, windows);
-    let next_month = days_after(to, 32 - to.civil().2);
-    let month_end = days_after(next_month, -next_month.civil().2);
+    let month_end = to.month_end();
     let later = "SELECT 1 FROM sales_sum WHERE level = 0 AND period > ?1 AND period <= ?2";
     if cover.days.is_empty() || connection.exists(later, params![to.to_string(), month_end.to_string()])? {
         return Ok(cover);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kit::Capabilities;
 use kit::store::{Connection, Stop, Store, params};
 use kit::testing::rebuild;
-use stockmesh_desk_core::sales::{days_after, history};
+use stockmesh_desk_core::sales::history;
 use stockmesh_office_proto::v1::{
     ListSalesRequest, ListSalesResponse, SalesBy, SalesFileOptions, SalesImport, SalesImportState, SalesPreview,
     SalesRow, SalesSort,
@@ -188,7 +188,7 @@ fn journal() -> Vec<SalesSum> {
             channel: pick(&["web", "store", ""], 2).to_owned(),
             currency_code: if n % 9 == 0 { "EUR" } else { "GBP" }.to_owned(),
             deductions_minor: -(n % 13) * 10,
-            ..sale(&days_after(day(TODAY), 3 - back).to_string(), node, item, n % 6 + 1)
+            ..sale(&day(TODAY).plus_days(3 - back).to_string(), node, item, n % 6 + 1)
         }
     };
     (0..360).map(sum).collect()
@@ -225,7 +225,7 @@ fn nets(rows: Vec<SalesRow>) -> Vec<(String, i64)> {
 
 #[track_caller]
 fn compare_every_list(shop: &Shop, journal: &[SalesSum]) {
-    let ago = |days: i64| days_after(shop.today, -days).to_string();
+    let ago = |days: i64| shop.today.plus_days(-days).to_string();
     let mut ranges = [1, 7, 30, 365].map(|days| (ago(days), ago(1))).to_vec();
     // The presets of the pages: the windows, and the month so far.
     ranges.extend([0, 6, 29, 364, shop.today.civil().2 - 1].map(|days| (ago(days), ago(0))));
@@ -254,7 +254,7 @@ fn every_list_equals_the_plain_sum_of_the_journal_while_days_pass() {
     compare_every_list(&shop, early);
 
     // Sales arrive while the edges of the windows stand within days.
-    shop.today = days_after(shop.today, 3);
+    shop.today = shop.today.plus_days(3);
     for sums in late.chunks(4) {
         shop.step();
         shop.post(sums);
@@ -262,11 +262,11 @@ fn every_list_equals_the_plain_sum_of_the_journal_while_days_pass() {
     compare_every_list(&shop, &journal);
     shop.settle();
     compare_every_list(&shop, &journal);
-    let is_in_rate = |sum: &&SalesSum| day(&sum.posting_date) > days_after(shop.today, -28);
+    let is_in_rate = |sum: &&SalesSum| day(&sum.posting_date) > shop.today.plus_days(-28);
     let of_item = journal.iter().filter(is_in_rate).filter(|sum| sum.item == "B" && sum.node == "leeds");
     assert_eq!(shop.rate("B").0, of_item.map(|sum| sum.units_sold).sum::<i64>());
 
-    shop.today = days_after(shop.today, 400);
+    shop.today = shop.today.plus_days(400);
     shop.settle();
     let left = "SELECT 1 FROM sales_sum WHERE period IN ('7d', '30d', '365d') UNION SELECT 1 FROM sales_rate_sum";
     assert!(!shop.connection().exists(left, params![]).unwrap(), "windows keep no empty rows");
@@ -314,7 +314,7 @@ fn items_that_sold_only_in_the_compared_period_have_their_place_on_every_page() 
             let mut keys = Vec::new();
             while keys.is_empty() || !request.page_token.is_empty() {
                 let mut query = query("controller", &request).unwrap();
-                query.compared = Some((days_after(day(from), -364), day("2025-12-11")));
+                query.compared = Some((day(from).plus_days(-364), day("2025-12-11")));
                 let page = report::read(shop.connection(), &query, LinkStatus::default()).unwrap();
                 keys.extend(page.rows.into_iter().map(|row| row.key));
                 request.page_token = page.next_page_token;

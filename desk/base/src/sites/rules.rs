@@ -9,6 +9,7 @@ use stockmesh_proto::convert::short_text;
 use stockmesh_proto::coordinator::v1::NodeClosure;
 use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_service::time_zones::offsets;
+use stockmesh_types::time::{WEEKDAYS, clock};
 use stockmesh_types::{Reason, Reject};
 
 use super::texts as say;
@@ -126,10 +127,6 @@ pub fn written_day(weekday: u32, hours: &[OpeningHours]) -> String {
     spans.join(", ")
 }
 
-pub fn clock(minute: u32) -> String {
-    format!("{:02}:{:02}", minute / 60, minute % 60)
-}
-
 /// The address in one line.
 pub fn written_address(site: &SiteProfile) -> String {
     let Some(address) = site.details.as_ref().and_then(|details| details.address.as_ref()) else {
@@ -146,7 +143,7 @@ pub fn differences(before: &SiteProfile, after: &SiteProfile) -> Vec<(&'static s
     let values = |site: &SiteProfile| {
         let SiteDetails { name, address: _, time_zone } = site.details.clone().unwrap_or_default();
         let mut values = vec![(say::NAME, name), (say::ADDRESS, written_address(site)), (say::TIME_ZONE, time_zone)];
-        values.extend((1..).zip(say::WEEKDAYS).map(|(weekday, label)| (label, written_day(weekday, &site.hours))));
+        values.extend((1..).zip(WEEKDAYS).map(|(weekday, label)| (label, written_day(weekday, &site.hours))));
         values
     };
     let pairs = values(before).into_iter().zip(values(after));

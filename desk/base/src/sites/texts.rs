@@ -8,7 +8,6 @@ pub const NAME: &str = "Name";
 pub const ADDRESS: &str = "Address";
 pub const TIME_ZONE: &str = "Time zone";
 pub const CLOSED: &str = "Closed";
-pub const WEEKDAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
 pub const OTHER_COUNTRY: &str = "a site can't move to another country, because its tax and currency are fixed: close it for good, and add a new one";
 pub const NO_TIME_ZONE: &str = "this is no time zone: write it like Europe/London";

@@ -19,7 +19,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::page_size;
 use stockmesh_service::status::internal;
-use stockmesh_types::{OrderId, Principal, Reason, Reject};
+use stockmesh_types::{DAY_MS, OrderId, Principal, Reason, Reject};
 use tonic::{Request, Status};
 
 use super::endpoints::{self, ACTIVE, Endpoint};
@@ -34,7 +34,7 @@ const MOST: usize = 100;
 /// Maximum pending events counted.
 const COUNTED: usize = 10_000;
 /// How long the old secret signs as well.
-const OLD_MS: i64 = 24 * 3_600_000;
+const OLD_MS: i64 = DAY_MS;
 
 pub struct Events(pub Context);
 

@@ -147,8 +147,7 @@ pub(super) fn read_line(editor: &Editor, line: &Entries, currency: &str) -> Resu
 
 /// The due date by a supplier's terms. A record that was made from a name in old data has no terms.
 pub fn due_by_terms(supplier: &Supplier, date: BusinessDate) -> Option<BusinessDate> {
-    (!supplier.currency_code.is_empty())
-        .then(|| BusinessDate::from_days(date.days() + i64::from(supplier.payment_days)))
+    (!supplier.currency_code.is_empty()).then(|| date.plus_days(i64::from(supplier.payment_days)))
 }
 
 /// The bill without its id. `supplier` is the record that the form names.

@@ -91,7 +91,7 @@ pub(super) struct DueRange {
 impl DueRange {
     /// The range from and to so many days after today.
     pub fn around(today: BusinessDate, from: Option<i64>, to: Option<i64>) -> Self {
-        let day = |days: Option<i64>| days.map(|days| BusinessDate::from_days(today.days() + days).to_string());
+        let day = |days: Option<i64>| days.map(|days| today.plus_days(days).to_string());
         Self { from: day(from).unwrap_or_default(), to: day(to).unwrap_or_default() }
     }
 

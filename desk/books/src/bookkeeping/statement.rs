@@ -63,7 +63,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let (client, locale, account) = (visitor.client(), &visitor.locale, Account::of(&visitor).await?);
     let given = |field| Some(chosen(&visitor, field)).filter(|day| !day.is_empty());
     let to = given(&TO).unwrap_or_else(|| today(&visitor));
-    let usual = BusinessDate::from_days(BusinessDate::parse(&to)?.days() - USUAL_DAYS);
+    let usual = BusinessDate::parse(&to)?.plus_days(-USUAL_DAYS);
     let from = given(&FROM).unwrap_or_else(|| usual.to_string());
     let (found, details) = tokio::try_join!(account.statement(&client, [&from, &to]), account.details(&client))?;
     let mut balance_minor = found.opening_minor;

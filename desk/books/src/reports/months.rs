@@ -7,7 +7,6 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Icon, Period, hidden};
 use maud::{Html, html};
-use stockmesh_desk_core::sales::days_after;
 use stockmesh_proto::finance::v1::ListFiscalCalendarsRequest;
 use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
 use stockmesh_types::{BusinessDate, Reason, Reject};
@@ -21,16 +20,6 @@ const MAX_DAYS: i64 = 3_660;
 pub fn month(day: BusinessDate) -> String {
     let (year, month, _) = day.civil();
     format!("{year:04}-{month:02}")
-}
-
-/// The first day of the month that lies `months` before a day's.
-fn start(day: BusinessDate, months: i64) -> BusinessDate {
-    let first = |day: BusinessDate| days_after(day, 1 - day.civil().2);
-    (0..months).fold(first(day), |later, _| first(days_after(later, -1)))
-}
-
-fn end(day: BusinessDate) -> BusinessDate {
-    days_after(start(days_after(start(day, 0), 31), 0), -1)
 }
 
 /// The first month of a financial year, 1 to 12.
@@ -59,11 +48,14 @@ pub enum Span {
 
 impl Span {
     fn current(self, today: BusinessDate, year: YearStart) -> Period {
-        Period { first: start(today, (today.civil().1 - year.0).rem_euclid(self as i64)), last: end(today) }
+        Period {
+            first: today.month_start(-(today.civil().1 - year.0).rem_euclid(self as i64)),
+            last: today.month_end(),
+        }
     }
 
     fn previous(self, today: BusinessDate, year: YearStart) -> Period {
-        self.current(days_after(self.current(today, year).first, -1), year)
+        self.current(self.current(today, year).first.plus_days(-1), year)
     }
 
     /// The months of the visitor's address, from the first day to the last.

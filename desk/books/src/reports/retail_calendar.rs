@@ -9,7 +9,6 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, ExportFormat, Field, Head, Period, Reply, Table, card, export_menu};
 use maud::html;
-use stockmesh_desk_core::sales::days_after;
 use stockmesh_desk_core::sales::retail_calendar::RetailCalendar;
 use stockmesh_office_proto::v1::SalesBy;
 use stockmesh_types::{Reason, Reject};
@@ -67,11 +66,11 @@ fn rows(calendar: RetailCalendar, year: i64) -> Vec<Row> {
     for (at, (first, last)) in calendar.periods(year).into_iter().enumerate() {
         let days = Period { first, last };
         rows.push(Row { name: say::retail_period(at + 1), days, is_period: true });
-        for first in (0..days.days()).step_by(7).map(|offset| days_after(first, offset)) {
+        for first in (0..days.days()).step_by(7).map(|offset| first.plus_days(offset)) {
             week += 1;
             rows.push(Row {
                 name: say::retail_week(week),
-                days: Period { first, last: days_after(first, 6) },
+                days: Period { first, last: first.plus_days(6) },
                 is_period: false,
             });
         }

@@ -14,7 +14,6 @@ use kit::web::{
     Batch, Cell, Column, ExportFormat, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs,
 };
 use maud::html;
-use stockmesh_desk_core::sales::days_after;
 use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures, SalesRow, SalesSort};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
@@ -184,7 +183,7 @@ async fn last_year(
     for row in report::list(&visitor.desk, query).await?.rows {
         let key = match BusinessDate::parse(&row.key) {
             Ok(day) if by == SalesBy::Day => {
-                days_after(day, scope.period.first.days() - earlier.first.days()).to_string()
+                day.plus_days(scope.period.first.days() - earlier.first.days()).to_string()
             }
             _ => row.key.clone(),
         };

@@ -9,7 +9,6 @@ use kit::web::locale::{Locale, percent};
 use kit::web::request::Visitor;
 use kit::web::{ChartUnit, DayChart, KeyFigure, Period, Tone, figures, notice};
 use maud::{Html, html};
-use stockmesh_desk_core::sales::days_after;
 use stockmesh_office_proto::v1::{ListSalesResponse, SalesBy, SalesProgress};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Reject};
@@ -86,7 +85,7 @@ fn sum(days: &Days, period: Period) -> Option<Combined> {
 impl SalesSummary {
     pub async fn load(visitor: &Visitor, mut scope: SalesScope) -> Result<Self, Reject> {
         let period = scope.period;
-        let charted = Period { first: days_after(period.last, 1 - period.days().max(MIN_CHART_DAYS)), ..period };
+        let charted = Period { first: period.last.plus_days(1 - period.days().max(MIN_CHART_DAYS)), ..period };
         let now = scope.during(charted).list(visitor, SalesBy::Day, ALL_ROWS).await?;
         let shown = |answer: &ListSalesResponse| {
             answer.total.as_ref().map(|total| books(&total.entity, &total.currency_code)).unwrap_or_default()
@@ -166,7 +165,7 @@ impl SalesSummary {
         let (charted, _, name, basis) = MEASURES.into_iter().find(|one| one.1 == show).unwrap_or(MEASURES[0]);
         let href = |show: &str| self.scope.address(visitor, &[("by", "day"), ("show", show)]);
         let series = |days: &Days, period: Period| -> Vec<Option<i64>> {
-            let sales = |at: i64| days.get(&days_after(period.first, at).to_string()).copied().unwrap_or_default();
+            let sales = |at: i64| days.get(&period.first.plus_days(at).to_string()).copied().unwrap_or_default();
             (0..period.days()).map(|at| charted.of(sales(at))).collect()
         };
         let values = series(&self.days, self.charted);

@@ -19,7 +19,7 @@ use stockmesh_proto::desk::v1::{OrderStory, StoryLine};
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_proto::tax_rates::TaxRates;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Currency, LogTime, Reason, Reject};
+use stockmesh_types::{Currency, DAY_MS, LogTime, Reason, Reject};
 
 use super::{tables, today};
 use crate::items::{self, catalog};
@@ -40,7 +40,7 @@ CREATE INDEX bundle_expansion_by_age ON bundle_expansion (kind, made_ms);
 const ORDER: &str = "order";
 const RESERVATION: &str = "reservation";
 /// Lifetime of a reservation's row. No repeat comes later.
-const RESERVATION_MS: i64 = 7 * 24 * 3_600_000;
+const RESERVATION_MS: i64 = 7 * DAY_MS;
 /// Longest id of an order or a reservation.
 const MAX_ID: usize = 64;
 

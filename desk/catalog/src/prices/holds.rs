@@ -24,7 +24,7 @@ use stockmesh_service::Cluster;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::{Backoff, MAX_QUANTITY, Principal, Reject, RequestId};
+use stockmesh_types::{Backoff, DAY_MS, MAX_QUANTITY, Principal, Reject, RequestId};
 
 use super::{Settings, basket, bundles, day_of, discounts, quote, tables, tax_rates};
 
@@ -33,7 +33,7 @@ const RETRY: Backoff = Backoff::constant(15_000);
 /// Orders compared at a time.
 const AT_ONCE: usize = 16;
 /// Life of the signatures that only the coordinator sees. A form's request id is as old as its page.
-const SIGNED_MS: i64 = 2 * 24 * 3_600_000;
+const SIGNED_MS: i64 = 2 * DAY_MS;
 
 /// Comparisons with the list, by order id.
 pub fn checks() -> Queue {

@@ -11,7 +11,7 @@ use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, Row, Stop, columns, params};
 use ring::digest::{Context, SHA256};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, Reason, Reject};
 
 /// Tables of the capability.
 pub const MIGRATIONS: &[&str] = &[
@@ -29,7 +29,7 @@ CREATE INDEX idempotency_key_by_time ON idempotency_key (made_ms);
 ];
 
 /// How long a key is remembered: services remember request ids for as long.
-const KEPT_MS: i64 = 24 * 3_600_000;
+const KEPT_MS: i64 = DAY_MS;
 const SWEEP: Duration = Duration::from_secs(60);
 /// Keys that one transaction deletes.
 const SWEPT: usize = 1_000;

@@ -29,7 +29,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{explain, known_reason, retry_delay};
-use stockmesh_types::{Backoff, Reason, Reject, Terms};
+use stockmesh_types::{Backoff, DAY_MS, HOUR_MS, MINUTE_MS, Reason, Reject, Terms};
 use tonic::Status;
 
 use super::port::{Kind, Placed, Settings, ShopError, State};
@@ -57,13 +57,11 @@ const PAUSES_MS: [(i64, i64); 4] =
 /// Age from which an unpaid order's units are reserved for longer.
 const LONG_MS: i64 = 10 * MINUTE_MS;
 /// Age at which a waiting order of Shopify is about to leave the app's sight.
-const HIDDEN_SOON_MS: i64 = 53 * 24 * HOUR_MS;
+const HIDDEN_SOON_MS: i64 = 53 * DAY_MS;
 /// Longest time that a shop waits for its payment provider.
 const PROVIDER_MS: i64 = 10 * MINUTE_MS;
 /// Time that a shop gets to finish an update whose answer was lost.
 const IN_FLIGHT_MS: i64 = 30_000;
-const MINUTE_MS: i64 = 60_000;
-const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// Length of one extension of a reservation, seconds.
 pub(super) const KEPT_SECONDS: u32 = 3_600;
 

@@ -12,7 +12,7 @@ use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::explain;
-use stockmesh_types::Backoff;
+use stockmesh_types::{Backoff, HOUR_MS};
 use tonic::Status;
 
 use super::ShopConnection;
@@ -24,7 +24,7 @@ const RETRY: Backoff = Backoff::doubling(2_000, 15_000);
 /// Re-read period. A change may become visible after a later change.
 pub(super) const OVERLAP_MS: i64 = 60_000;
 /// Re-read period at each [`REFRESH`]. Shopify lists orders from a search index, which can lag.
-const SWEEP_MS: i64 = 3_600_000;
+const SWEEP_MS: i64 = HOUR_MS;
 /// Interval for storing an unchanged status, and for extending the reservations of an unreachable shop.
 const REFRESH: Duration = Duration::from_secs(5 * 60);
 /// Age at which polls must have listed an order.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use stockmesh_proto::convert::WAIVER_PREFIX;
 use stockmesh_proto::feed::v1::OrderPromised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_types::DAY_MS;
 
 use super::Kind;
 use super::backorders::{self, Backorder};
@@ -12,9 +13,9 @@ use crate::payments::{Rise, refund_cause};
 use crate::story::Told;
 
 /// Age after which an event is too old for a message.
-const OLD_MS: i64 = 3 * 24 * 3_600_000;
+const OLD_MS: i64 = 3 * DAY_MS;
 /// As [`OLD_MS`], for a refund: a provider or a person may take weeks to pay it.
-const OLD_REFUND_MS: i64 = 30 * 24 * 3_600_000;
+const OLD_REFUND_MS: i64 = 30 * DAY_MS;
 /// How long an order's first message waits for the delivery days, and a demand for a payment that is being recorded.
 const PATIENCE_MS: i64 = 60_000;
 /// Bounds of the interval for rechecking a refund that is not paid yet. It grows with the refund's age, because most are paid within seconds.

@@ -1,9 +1,11 @@
 //! A payment as the planner sees it: its amounts once its open commands are done, and the state of its authorisation.
 
+use stockmesh_types::DAY_MS;
+
 use super::ledger::{Command, Kind, Payment, Step, Verb};
 
 /// An authorisation that goods still need is renewed this long before its end, milliseconds.
-pub const RENEW_AHEAD_MS: i64 = 24 * 3_600_000;
+pub const RENEW_AHEAD_MS: i64 = DAY_MS;
 
 /// When an authorisation becomes due for renewal, milliseconds. Never before half its lifetime, or a short authorisation would be renewed endlessly.
 pub(super) fn fades_ms(payment: &Payment) -> i64 {

@@ -76,7 +76,7 @@ impl ApprovedPrices {
         let item = price.item.as_str();
         let known = || [before, after, &self.list].into_iter().flat_map(|list| list.of_item(item));
         let turns = known().flat_map(|known| {
-            let next = known.period.until.map(|until| BusinessDate::from_days(until.days() + 1));
+            let next = known.period.until.map(|until| until.plus_days(1));
             [Some(known.period.from), next]
         });
         let days: BTreeSet<BusinessDate> = turns.flatten().filter(|day| price.period.has(*day)).collect();

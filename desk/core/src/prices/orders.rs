@@ -7,7 +7,7 @@ use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::OrderPlaced;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_types::{BusinessDate, Currency};
+use stockmesh_types::{BusinessDate, Currency, DAY_MS};
 
 use crate::story::{Told, Words, story};
 
@@ -15,7 +15,7 @@ use crate::story::{Told, Words, story};
 const NAMED: usize = 2;
 /// How far an order may be backdated for pricing, milliseconds. The shop states when an order was placed, so without a limit it could pick any past
 /// price.
-const LATE_MS: i64 = 3 * 24 * 3_600_000;
+const LATE_MS: i64 = 3 * DAY_MS;
 
 /// An order, rebuilt from its facts.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -13,7 +13,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_proto::desk::v1::StoryLine;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CounterRefundPaid, SoldAtCounter};
-use stockmesh_types::{Reason, Reject, share};
+use stockmesh_types::{DAY_MS, Reason, Reject, share};
 
 use super::is_received;
 use crate::order_list::plain_story;
@@ -22,7 +22,7 @@ use crate::story::Told;
 /// Levels above low, each with its lowest score.
 const LEVELS: [(i64, ReturnRiskLevel); 2] = [(60, ReturnRiskLevel::High), (30, ReturnRiskLevel::Medium)];
 /// Time that a customer has for sending back goods that an exchange has refunded. The coordinator allows the same.
-const EXCHANGE_MS: i64 = 30 * 86_400_000;
+const EXCHANGE_MS: i64 = 30 * DAY_MS;
 /// Points for returned goods from a value on, the highest first. Like the refund limits, the values are the same minor units in every currency.
 const VALUE_POINTS: [(i64, i64); 2] = [(200_000, 30), (50_000, 10)];
 

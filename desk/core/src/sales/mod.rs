@@ -123,9 +123,3 @@ pub struct Detail {
     /// Figures.
     pub sums: Sums,
 }
-
-/// The day that lies `days` after another; before it if `days` is negative.
-#[must_use]
-pub fn days_after(day: BusinessDate, days: i64) -> BusinessDate {
-    BusinessDate::from_days(day.days() + days)
-}

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use stockmesh_types::BusinessDate;
 
-use super::{Books, Detail, Position, Sums, days_after};
+use super::{Books, Detail, Position, Sums};
 
 /// Stands for all sites, channels or items. No id can have this character.
 pub const ALL: &str = "*";
@@ -50,8 +50,8 @@ impl Span {
     /// The first day, and the day after the last.
     fn bounds(self, today: BusinessDate) -> (BusinessDate, BusinessDate) {
         match self {
-            Self::Days(days) => (days_after(today, 1 - days), days_after(today, 1)),
-            Self::Rate => (days_after(today, -27), BusinessDate::from_days(LAST_DAY)),
+            Self::Days(days) => (today.plus_days(1 - days), today.plus_days(1)),
+            Self::Rate => (today.plus_days(-27), BusinessDate::from_days(LAST_DAY)),
         }
     }
 }
@@ -104,13 +104,13 @@ impl Window {
     /// Whether the window has moved into the future, because the clock was wrong. Edges never move back.
     #[must_use]
     pub fn is_ahead(&self, today: BusinessDate) -> bool {
-        self.start > Position::start_of(self.span.bounds(days_after(today, ZONE_DAYS)).0)
+        self.start > Position::start_of(self.span.bounds(today.plus_days(ZONE_DAYS)).0)
     }
 
     /// Its period, if it has sums of items for exactly these days.
     fn period_for(&self, from: BusinessDate, to: BusinessDate) -> Option<String> {
         let Span::Days(days) = self.span else { return None };
-        let fits = self.start == Position::start_of(from) && self.end == Position::start_of(days_after(to, 1));
+        let fits = self.start == Position::start_of(from) && self.end == Position::start_of(to.plus_days(1));
         fits.then(|| window_period(days))
     }
 }
@@ -201,7 +201,7 @@ impl Cover {
         if let Some(period) = windows.iter().find_map(|window| window.period_for(from, to)) {
             return Self { rollups: vec![period], days: Vec::new() };
         }
-        let neighbours = [days_after(from, -1).to_string(), days_after(to, 1).to_string()];
+        let neighbours = [from.plus_days(-1).to_string(), to.plus_days(1).to_string()];
         let mut cover = Self::default();
         for days in Self::of_days(from, to).days.chunk_by(|one, next| month_of(one) == month_of(next)) {
             let month = month_of(&days[0]);

@@ -2,11 +2,11 @@
 
 use stockmesh_proto::desk::v1::{OrderStory, StoryParcel, StoryUnits};
 use stockmesh_types::BusinessDate;
+use stockmesh_types::time::SHORT_WEEKDAYS;
 
 use super::Words;
 use super::goods::Goods;
 
-const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 /// A day as people say it: `Fri 11 Dec`. Any other text stays as it is.
@@ -14,10 +14,8 @@ const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Au
 pub fn day(date: &str) -> String {
     let Ok(date) = BusinessDate::parse(date) else { return date.to_owned() };
     let (_, month, day) = date.civil();
-    // 1970-01-01 was a Thursday.
-    let weekday = usize::try_from((date.days() + 3).rem_euclid(7)).unwrap_or_default();
     let month = usize::try_from(month - 1).unwrap_or_default();
-    format!("{} {day} {}", WEEKDAYS[weekday % 7], MONTHS[month % 12])
+    format!("{} {day} {}", SHORT_WEEKDAYS[date.weekday()], MONTHS[month % 12])
 }
 
 pub(super) fn summary(story: &OrderStory, words: &Words<'_>) -> String {

@@ -5,6 +5,7 @@
 use stockmesh_office_proto::v1::{FieldChange, Supplier, SupplierClosure, SupplierContact};
 use stockmesh_proto::convert::short_text;
 use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
+use stockmesh_types::time::SHORT_WEEKDAYS;
 use stockmesh_types::{Country, Currency, Money, Reason, Reject};
 
 use super::{check_amount, check_count, check_number, date, invalid, name_key, vat_number};
@@ -16,7 +17,6 @@ pub const MAX_NAME: usize = 100;
 pub const MAX_DAYS: i64 = 365;
 const MAX_CLOSURES: usize = 50;
 const MAX_CONTACTS: usize = 20;
-const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
 /// Checks a supplier's details, and returns them as they are stored.
 ///
@@ -119,7 +119,7 @@ pub fn address_line(supplier: &Supplier) -> String {
 /// `Mon, Thu` for 1 and 4.
 #[must_use]
 pub fn weekday_names(days: &[u32]) -> String {
-    let named = (1..).zip(WEEKDAYS).filter(|(day, _)| days.contains(day));
+    let named = (1..).zip(SHORT_WEEKDAYS).filter(|(day, _)| days.contains(day));
     named.map(|(_, name)| name).collect::<Vec<_>>().join(", ")
 }
 

@@ -56,7 +56,7 @@ fn check_price(price: &SupplierPrice, earlier: &[SupplierPrice]) -> Result<(), R
 pub fn with_new_prices(old: &[SupplierPrice], new: &[SupplierPrice], today: BusinessDate) -> Vec<SupplierPrice> {
     let start = |price: &SupplierPrice| BusinessDate::parse(&price.first_date).unwrap_or(today);
     let replaced_from = new.iter().filter(|price| price.last_date.is_empty()).map(start).min();
-    let eve = replaced_from.map(|day| BusinessDate::from_days(day.days() - 1).to_string());
+    let eve = replaced_from.map(|day| day.plus_days(-1).to_string());
     let today = today.to_string();
     let mut new = new.to_vec();
     // An offer must begin later than the price that it covers.
@@ -71,7 +71,7 @@ pub fn with_new_prices(old: &[SupplierPrice], new: &[SupplierPrice], today: Busi
         // A price that begins on the same day as an offer waits until that ends.
         let offer = new.iter().find(|other| key(other) == key(price));
         if let Some(end) = offer.and_then(|offer| BusinessDate::parse(&offer.last_date).ok()) {
-            price.first_date = BusinessDate::from_days(end.days() + 1).to_string();
+            price.first_date = end.plus_days(1).to_string();
         }
         let has_days = price.last_date.is_empty() || (price.last_date >= today && price.last_date >= price.first_date);
         has_days && new.iter().all(|other| key(other) != key(price))

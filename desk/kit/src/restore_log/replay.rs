@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_office_proto::v1::FieldChange;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, PrincipalKind};
+use stockmesh_types::{DAY_MS, Principal, PrincipalKind};
 
 use super::files::{self, BOOKS_RESTORED, RESTORED, WHOLE};
 use super::{Entry, NOTE, NUMBER, Origin, VOID, checks};
@@ -15,7 +15,7 @@ use crate::store::{Connection, Stop, StoreError, audit, columns, params, to_json
 use crate::web::locale::Locale;
 
 /// The store keeps the entries of this time before its newest one. It covers clocks that step back.
-pub(super) const OVERLAP_MS: i64 = 24 * 3_600_000;
+pub(super) const OVERLAP_MS: i64 = DAY_MS;
 /// Numbers that a gap skips, beside one for each of its seconds. So a second restore of the same backup skips beyond the first.
 const SKIPPED: i64 = 1_000;
 /// Subjects that a check names.

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, Reason, Reject};
 use tokio::sync::watch;
 
 use super::mirror::{note_time, noted_time};
@@ -19,7 +19,7 @@ const MOST_BYTES: usize = 256 << 20;
 /// A copy that has not polled for this long counts as away, and nothing waits for it.
 const SILENT_MS: i64 = 60_000;
 /// A copy that has not followed for this long no longer counts as a copy.
-const GIVEN_UP_MS: i64 = 7 * 86_400_000;
+const GIVEN_UP_MS: i64 = 7 * DAY_MS;
 /// File in the desk's folder that records the copy's progress for the next start.
 const NOTE: &str = "copy-followed";
 /// Interval between writes of that file.

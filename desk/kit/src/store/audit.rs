@@ -7,7 +7,7 @@ use std::fmt::Display;
 
 use stockmesh_office_proto::v1::{AuditEntry, FieldChange};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Principal;
+use stockmesh_types::{DAY_MS, HOUR_MS, Principal};
 
 use super::{Connection, StoreError, columns, from_row, numbering, params, to_json};
 
@@ -25,9 +25,9 @@ CREATE INDEX action_by_subject ON action (subject, time_ms);
 /// Field of an entry whose value describes its subject, which is then only an id.
 pub const SUMMARY: &str = "summary";
 /// Time within which [`tally`] counts in one entry.
-const TALLY_MS: i64 = 3_600_000;
+const TALLY_MS: i64 = HOUR_MS;
 /// Age at which tallied entries are deleted.
-const TALLY_KEPT_MS: i64 = 90 * 24 * 3_600_000;
+const TALLY_KEPT_MS: i64 = 90 * DAY_MS;
 
 from_row! { |row| AuditEntry { number, time_ms, by, action, subject, times, changes: changes(row.json("changes")?), subject_name: String::new() } }
 

@@ -98,7 +98,7 @@ fn ticks(values: &[i64], one: i128) -> Vec<i128> {
 
 impl DayChart<'_> {
     fn day(&self, at: usize) -> BusinessDate {
-        BusinessDate::from_days(self.first.days() + at as i64)
+        self.first.plus_days(at as i64)
     }
 
     fn before(&self, at: usize) -> Option<i64> {

@@ -57,21 +57,21 @@ impl Period {
             let refusal = || Reject::new(Reason::InvalidDate, texts::no_period(MAX_YEARS)).field(TO.name);
             return if is_valid { Ok(period) } else { Err(refusal()) };
         }
-        let (now, (_, _, day)) = (today.days(), today.civil());
+        let yesterday = today.plus_days(-1);
         let (first, last) = match name(query, default) {
-            "today" => (now, now),
-            "yesterday" => (now - 1, now - 1),
-            "7d" => (now - 6, now),
-            "30d" => (now - 29, now),
-            "month" => (now - day + 1, now),
-            "last-month" => (now - day - BusinessDate::from_days(now - day).civil().2 + 1, now - day),
-            "year" => (now - 364, now),
+            "today" => (today, today),
+            "yesterday" => (yesterday, yesterday),
+            "7d" => (today.plus_days(-6), today),
+            "30d" => (today.plus_days(-29), today),
+            "month" => (today.month_start(0), today),
+            "last-month" => (today.month_start(-1), today.month_start(-1).month_end()),
+            "year" => (today.plus_days(-364), today),
             other => {
                 let names = texts::PERIODS.map(|(name, _)| name);
                 return Err(texts::not_one_of(texts::PERIOD, other, &names).field("period"));
             }
         };
-        Ok(Self { first: BusinessDate::from_days(first), last: BusinessDate::from_days(last) })
+        Ok(Self { first, last })
     }
 
     /// Number of days.
@@ -83,7 +83,7 @@ impl Period {
     /// The same weekdays 52 weeks earlier.
     #[must_use]
     pub fn last_year(self) -> Self {
-        let earlier = |day: BusinessDate| BusinessDate::from_days(day.days() - 52 * 7);
+        let earlier = |day: BusinessDate| day.plus_days(-52 * 7);
         Self { first: earlier(self.first), last: earlier(self.last) }
     }
 }

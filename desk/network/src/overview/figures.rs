@@ -123,6 +123,8 @@ pub(super) fn figures(locale: &Locale, period: Period, now: &Sums, before: &Sums
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_types::DAY_MS;
+
     use super::*;
 
     const SUMS: Sums = Sums {
@@ -173,7 +175,6 @@ mod tests {
 
     #[test]
     fn a_period_ends_tonight_and_is_compared_with_whole_earlier_days() {
-        const DAY_MS: i64 = 86_400_000;
         let days = |period: Period| {
             period.times(&Locale::default(), 100 * DAY_MS + 5).map(|time| (time.start / DAY_MS, time.end / DAY_MS))
         };

@@ -20,12 +20,12 @@ use stockmesh_proto::coordinator::v1::{
     DueShipment, ListDueShipmentsRequest, ListWorkloadsRequest, NodeClosure, NodeWorkload,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{BusinessDate, LogTime, Reject};
+use stockmesh_types::{BusinessDate, DAY_MS, LogTime, Reject};
 
 use super::risk::{Risk, Work, assess};
 
 /// Time over which a site's cost and pace are taken.
-const RECORD_MS: i64 = 14 * 24 * HOUR_MS;
+const RECORD_MS: i64 = 14 * DAY_MS;
 /// Silence towards the coordinator after which a site that has never called the desk counts as offline.
 const SILENT_MS: i64 = HOUR_MS / 4;
 /// Age up to which everybody's navigation shares a count.

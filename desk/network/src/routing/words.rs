@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use desk_base::sites::rules::clock;
-use desk_base::sites::texts::WEEKDAYS;
 use kit::web::locale::Locale;
 use stockmesh_office_proto::v1::SiteProfile;
 use stockmesh_proto::common::v1::NodeKind;
@@ -13,6 +11,7 @@ use stockmesh_proto::coordinator::v1::{
     DateRange, NetworkData, ProtectedUnits, RoutingRule, RoutingTier, RuleConditions, SplitFallback, Zone,
 };
 use stockmesh_service::text::sentence;
+use stockmesh_types::time::{WEEKDAYS, clock};
 
 use super::terms::{KINDS, Subject, Term, Value};
 use crate::document::{carrier_name, group_name, service_name};

@@ -3,7 +3,6 @@
 //! Must not know: where these values are kept.
 
 use axum::extract::Path;
-use desk_base::sites::texts::WEEKDAYS;
 use desk_base::sites::{SET_DETAILS, SET_HOURS, directory, place, rules};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
@@ -15,6 +14,7 @@ use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::NodeChange;
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::access::judge;
+use stockmesh_types::time::WEEKDAYS;
 use stockmesh_types::{NodeId, Reason, Reject};
 
 use super::{UPDATE_NODES, closing, site_address, texts as say, update};

@@ -5,7 +5,7 @@
 use axum::extract::Path;
 use desk_base::launcher;
 use desk_base::people::{audit_actor, audit_changes};
-use desk_base::sites::texts::{WEEKDAYS, kind as kind_words, status as status_words};
+use desk_base::sites::texts::{kind as kind_words, status as status_words};
 use desk_base::sites::{SET_DETAILS, SET_HOURS, closure_at, directory, place, rules};
 use kit::ask;
 use kit::store::audit::{self, Filter};
@@ -19,6 +19,7 @@ use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataSe
 use stockmesh_proto::coordinator::v1::{Collection, GetNetworkDataRequest, NetworkData};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
+use stockmesh_types::time::{WEEKDAYS, clock};
 
 use super::forms::written_point;
 use super::selected::SITES;
@@ -52,7 +53,7 @@ fn operation(visitor: &Visitor, site: &SiteProfile, data: Option<&NetworkData>) 
     let carriers = Table::<Collection>::new()
         .column(say::CARRIER, |one| Cell::text(carrier_name(data, &one.carrier)))
         .column(say::SERVICE, |one| Cell::text(service_name(data, &one.carrier, &one.service)))
-        .column(say::ORDER_BY, |one| Cell::text(rules::clock(one.cut_off_minute)))
+        .column(say::ORDER_BY, |one| Cell::text(clock(one.cut_off_minute)))
         .column(say::COLLECTS_ON, |one| Cell::text(days(one).unwrap_or_else(|| say::EVERY_DISPATCH_DAY.to_owned())));
     let [group, weekdays, _, capacity] = written_terms(data, site);
     html! {

@@ -2,9 +2,9 @@
 //!
 //! Each reader takes what its writer gives. Must not know: sites, pages, files.
 
-use desk_base::sites::rules::{checked_hours, clock, read_day, read_time, written_day};
-use desk_base::sites::texts::WEEKDAYS;
+use desk_base::sites::rules::{checked_hours, read_day, read_time, written_day};
 use stockmesh_office_proto::v1::OpeningHours;
+use stockmesh_types::time::{WEEKDAYS, clock};
 use stockmesh_types::{Reason, Reject};
 
 use super::texts as say;

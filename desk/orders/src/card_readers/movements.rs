@@ -13,7 +13,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{SoldAtCounter, TenderKind, TenderPart};
 use stockmesh_proto::till::receipt_number;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Backoff, ExceptionCode};
+use stockmesh_types::{Backoff, DAY_MS, ExceptionCode};
 
 use crate::payments::provider::readers::{Movement, Settled};
 
@@ -39,7 +39,7 @@ const RETRY: Backoff = Backoff::constant(5_000);
 /// Polling interval for a refund that the provider has not finished.
 const PENDING_MS: i64 = 10 * 60_000;
 /// How long a failure is listed.
-const LISTED_MS: i64 = 90 * 24 * 3_600_000;
+const LISTED_MS: i64 = 90 * DAY_MS;
 const AT_ONCE: usize = 8;
 
 struct MovementRow {

@@ -14,7 +14,7 @@ use kit::jobs::{Cause, Pace, Task, idle_end_ms};
 use kit::store::Connection;
 use stockmesh_desk_core::webhooks::RETRY;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, HOUR_MS, Reason, Reject};
 
 use super::backorders::Round;
 use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
@@ -30,13 +30,13 @@ const TURN: usize = 40;
 /// Age at which a turn's unsent mails are formed anew. Their customers may have been erased, or the desk may have lost its lease.
 const FRESH: Duration = Duration::from_secs(2);
 /// Age at which an undelivered message is given up.
-const GIVEN_UP_MS: i64 = 5 * 24 * 3_600_000;
+const GIVEN_UP_MS: i64 = 5 * DAY_MS;
 /// First retry delay of a mail that may have arrived. Slow servers will have delivered it by then.
 const UNCLEAR_MS: i64 = 5 * 60_000;
 /// For how long messages are listed.
-const KEPT_MS: i64 = 182 * 24 * 3_600_000;
+const KEPT_MS: i64 = 182 * DAY_MS;
 /// Interval for deleting older messages.
-const TIDYING_MS: i64 = 3_600_000;
+const TIDYING_MS: i64 = HOUR_MS;
 
 /// `None`: no mail is configured. A mail in flight is finished before a shutdown.
 pub fn task(desk: &Arc<Desk>) -> Option<Task> {

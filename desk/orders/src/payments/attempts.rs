@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{AT_PROVIDER, Command, Outcome, Refund, Step, Verb};
+use stockmesh_types::DAY_MS;
 
 use super::provider::Task;
 use super::tables::{command_numbered, commands_of, find, note_news, update_command, waiting_commands};
@@ -12,7 +13,7 @@ use super::{movements, provider_refunds};
 /// How long a command in flight is not resent, milliseconds. This is longer than an attempt takes.
 const UNDER_WAY_MS: i64 = 60_000;
 /// A customer has this long to confirm a payment, milliseconds.
-const CONFIRMING_MS: i64 = 24 * 3_600_000;
+const CONFIRMING_MS: i64 = DAY_MS;
 
 /// Receiver of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use kit::web::{
 };
 use maud::{Html, html};
 use stockmesh_office_proto::v1::TillReceipt;
-use stockmesh_types::{BusinessDate, Reject};
+use stockmesh_types::Reject;
 
 use super::tables::{self, NamedReceipt, ReceiptFilter, latest};
 use super::{ADDRESS, DRAWERS, LIST, LIST_COUNTS, Receipts, link, texts as say};
@@ -87,8 +87,7 @@ pub fn siblings(visitor: &Visitor, current: usize) -> Html {
 /// Narrows a selection to the period of the visitor's address.
 pub fn in_period(visitor: &Visitor, selection: Selection) -> Result<Selection, Reject> {
     let Some(Period { first, last }) = Period::chosen(visitor)? else { return Ok(selection) };
-    let (from_ms, until_ms) =
-        (visitor.locale.first_moment(first), visitor.locale.first_moment(BusinessDate::from_days(last.days() + 1)));
+    let (from_ms, until_ms) = (visitor.locale.first_moment(first), visitor.locale.first_moment(last.plus_days(1)));
     Ok(selection.and("time_ms >= ?", &from_ms).and("time_ms < ?", &until_ms))
 }
 

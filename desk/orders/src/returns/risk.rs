@@ -7,14 +7,14 @@ use kit::store::{Connection, Stop, params, to_json};
 use stockmesh_desk_core::returns::of_order;
 use stockmesh_desk_core::returns::risk::{conduct, conduct_at_till, score};
 use stockmesh_office_proto::v1::{GetReturnRiskRequest, ReturnRisk};
-use stockmesh_types::{BusinessDate, OrderId, PartyId, Reason, Reject};
+use stockmesh_types::{BusinessDate, DAY_MS, OrderId, PartyId, Reason, Reject};
 
 use super::tables::authorisations;
 use crate::orders::list::customer_references;
 use crate::receipts::purchases;
 
 /// Age of the oldest order that counts: two years.
-const WINDOW_MS: i64 = 730 * 86_400_000;
+const WINDOW_MS: i64 = 730 * DAY_MS;
 const MAX_ORDERS: usize = 100;
 /// Facts after which no older order is read. Wholesale orders have thousands each.
 const MAX_FACTS: usize = 20_000;

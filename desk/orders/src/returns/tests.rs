@@ -97,7 +97,7 @@ fn an_authorisation_waits_for_its_order_expires_and_still_takes_late_goods() {
     record(shop.connection(), &authorisation, today()).unwrap();
     assert!(!is_new(&shop));
     assert_eq!(counts(&shop, ""), [(Expected, 1)]);
-    let tomorrow = BusinessDate::from_days(today().days() + 1);
+    let tomorrow = today().plus_days(1);
     refresh(&mut shop, tomorrow);
     assert_eq!(counts(&shop, ""), [(Expired, 1)]);
 

@@ -6,12 +6,13 @@ use stockmesh_desk_core::purchases::pricing::{self, Price, Quote, Quotes};
 use stockmesh_desk_core::purchases::{amendment, line_of};
 use stockmesh_desk_core::suppliers::{due_date, prices};
 use stockmesh_office_proto::v1::{AmendPurchaseRequest, Purchase, PurchaseAmendment, PurchaseDraft, Supplier};
+use stockmesh_types::DAY_MS;
 
 use super::Actor;
 use crate::suppliers;
 
 /// How long an order's prices count as recent.
-const RECENT_MS: i64 = 90 * 86_400_000;
+const RECENT_MS: i64 = 90 * DAY_MS;
 
 from_row! { Price { quantity, cost_minor } }
 

@@ -9,12 +9,12 @@ use stockmesh_office_proto::v1::{Purchase, PurchaseReceipt, PurchaseState};
 use stockmesh_proto::common::v1::{Condition, ExceptionCode};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{ReceiptDecision, ReceiptKind, ReceiptLine};
-use stockmesh_types::{BusinessDate, LogTime};
+use stockmesh_types::{BusinessDate, DAY_MS, LogTime};
 
 use super::tables::of_supplier;
 
 /// How long an ended order counts as supply while its receipts have not reached the desk. Facts that are lost must not count for ever.
-const LONGEST_LAG_MS: i64 = 7 * 86_400_000;
+const LONGEST_LAG_MS: i64 = 7 * DAY_MS;
 /// Orders in a supplier's delivery record.
 const MAX_ORDERS: usize = 2_000;
 

@@ -5,12 +5,12 @@
 
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_proto::coordinator::v1::Transfer;
-use stockmesh_types::Quantity;
+use stockmesh_types::{DAY_MS, Quantity};
 
 use super::tables::UNKNOWN;
 
 /// Time for which an ended transfer's facts are still awaited. Facts that a lost site never sent must not count for ever.
-const AWAITED_MS: i64 = 3 * 86_400_000;
+const AWAITED_MS: i64 = 3 * DAY_MS;
 
 pub const MIGRATION: &str = "
 -- The lines of a transfer, summed by item.

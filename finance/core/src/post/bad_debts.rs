@@ -77,7 +77,7 @@ fn last_due<B: Customers + Ledger + Sales>(books: &mut B, of: OfOrder<'_>) -> Re
     let debts =
         movements.filter(|one| matches!(line_kind(&one.rule), AccountLineKind::Sale | AccountLineKind::Opening));
     let last = debts.filter(|one| one.amount_minor > 0).map(|one| one.date).max();
-    Ok(last.map(|day| BusinessDate::from_days(day.days() + i64::from(days))))
+    Ok(last.map(|day| day.plus_days(i64::from(days))))
 }
 
 fn adjust_vat<B: Ledger>(books: &mut B, rule: &Rule, of: OfOrder<'_>, tax_minor: i64, stamp: &Stamp) -> Read<(), B> {

@@ -18,7 +18,7 @@ pub(super) fn period_marked<B: Nodes>(books: &mut B, incoming: &Incoming<'_>, fa
         return Err(Reject::new(Reason::InvalidValue, message).field("last_seq").into());
     }
     // A day that has not come yet is not over, whatever the node's clock says.
-    let arrived = incoming.ahead_of.map(|arrived| BusinessDate::from_days(arrived.days() - 1));
+    let arrived = incoming.ahead_of.map(|arrived| arrived.plus_days(-1));
     let day = arrived.map_or(day, |arrived| day.min(arrived));
     let known = match record.marked {
         // An earlier release took the word of a clock that was ahead.

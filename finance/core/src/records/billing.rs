@@ -301,7 +301,7 @@ impl Bill {
     /// The day on which it is due.
     #[must_use]
     pub fn due_date(&self) -> BusinessDate {
-        BusinessDate::from_days(self.date.days() + i64::from(self.payment_days))
+        self.date.plus_days(i64::from(self.payment_days))
     }
 }
 

@@ -152,7 +152,7 @@ pub(crate) trait Ledger: Consignment {
 
     /// The first day on which an entity's books take entries; none: every day.
     fn open_from(&self, entity: &LegalEntity) -> Option<BusinessDate> {
-        self.closed_until(entity).map(|day| BusinessDate::from_days(day.days() + 1))
+        self.closed_until(entity).map(|day| day.plus_days(1))
     }
 
     /// `day`, or the first later day on which an entity's books accept entries.

@@ -47,7 +47,7 @@ pub fn difference(
     classes: &BTreeMap<String, String>,
 ) -> Option<String> {
     let (rates, day) = (TaxRates::from(table), BusinessDate::parse(&invoice.invoice_date).ok()?);
-    let days = [day, BusinessDate::from_days(day.days() - LOOK_BACK_DAYS)];
+    let days = [day, day.plus_days(-LOOK_BACK_DAYS)];
     judged(invoice, table, own_country).into_iter().find_map(|(country, taxes)| {
         let place = Place { country_code: country.clone(), ..Place::default() };
         let rates_of = |class: &str| -> BTreeSet<u32> {

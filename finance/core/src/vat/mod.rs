@@ -76,7 +76,7 @@ impl Scheme {
             (_, "DE") => (to, 10),
             _ => return None,
         };
-        Some(BusinessDate::from_days(month.last_day().days() + days))
+        Some(month.last_day().plus_days(days))
     }
 }
 

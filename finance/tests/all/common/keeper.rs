@@ -90,7 +90,7 @@ impl Keeper {
         let participant = format!("node/{node}");
         let last_seq = self.feeds.last_seq(&participant);
         let fact = Fact::PeriodMarked(PeriodMarked { business_date: over.to_string(), last_seq });
-        self.send(&participant, fact, &BusinessDate::from_days(over.days() + 1).to_string());
+        self.send(&participant, fact, &over.plus_days(1).to_string());
     }
 
     pub fn offer(&mut self, person: &str, document: Document) -> Result<(), Reject> {

@@ -221,8 +221,7 @@ impl Trial {
             let error = forecast.basis.error.map(|error| format!("{:.2}", error.wape)).unwrap_or_default();
             let pattern = if *is_active { forecast.basis.pattern.name() } else { "no sales" };
             for day in (0..horizon_days).step_by(grain.days() as usize) {
-                let (date, days) =
-                    (BusinessDate::from_days(today.days() + i64::from(day)), day..day + grain.days() as u32);
+                let (date, days) = (today.plus_days(i64::from(day)), day..day + grain.days() as u32);
                 let (mean, demand) = (forecast.mean(days.clone()), forecast.demand(days));
                 let quantiles =
                     QUANTILES.map(|percent| demand.quantile(f64::from(percent) / 100.0).to_string()).join(",");

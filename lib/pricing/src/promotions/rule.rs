@@ -296,11 +296,9 @@ impl Rule {
     /// Whether it runs at some time of a day.
     #[must_use]
     pub fn runs_on(&self, day: BusinessDate) -> bool {
-        // Day 0 was a Thursday.
-        let weekday = (day.days() + 3).rem_euclid(7) + 1;
         self.from.is_none_or(|from| from <= day)
             && self.until.is_none_or(|until| day <= until)
-            && any_or_none(&self.terms.weekdays, |one| i64::from(*one) == weekday)
+            && any_or_none(&self.terms.weekdays, |one| *one as usize == day.weekday() + 1)
     }
 
     /// Whether it lowers the price of every unit for every customer, whatever else is bought.

@@ -13,7 +13,7 @@ use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted
 use stockmesh_proto::node::v1::{CountDrawerResponse, Drawer, MoveCashResponse, SignDrawerCountResponse};
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_types::person::is_person;
-use stockmesh_types::{Money, OrderId, Reason, Reject};
+use stockmesh_types::{HOUR_MS, Money, OrderId, Reason, Reject};
 
 use super::refund_limits::{add_today, given_today};
 use crate::documents::drawer::is_second_to;
@@ -23,7 +23,7 @@ use crate::effects::{Answer, Context};
 use crate::outbound::Given;
 
 /// Longest count. A form that is older was left open, and is filled in now.
-const LONGEST_COUNT_MS: i64 = 3_600_000;
+const LONGEST_COUNT_MS: i64 = HOUR_MS;
 /// Most recounts of one session: the drawer's record must fit into one value of the store.
 const MAX_RECOUNTS: usize = 9;
 

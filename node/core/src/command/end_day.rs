@@ -3,7 +3,6 @@
 
 use stockmesh_proto::feed::v1::PeriodMarked;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_types::BusinessDate;
 
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
@@ -14,7 +13,7 @@ pub struct EndBusinessDay {}
 
 impl EndBusinessDay {
     pub(super) fn execute(self, context: &Context, draft: &mut Draft<'_>) -> Answer {
-        let over = BusinessDate::from_days(context.business_date.days() - 1);
+        let over = context.business_date.plus_days(-1);
         if draft.meta.marked_day.is_none_or(|marked| marked < over) {
             draft.meta.marked_day = Some(over);
             let last_seq = draft.state().position();

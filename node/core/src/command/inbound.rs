@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::{
     ReceiptDecision, ReceiptDifferenceResolved,
 };
 use stockmesh_proto::node::v1::{CloseInboundResponse, ResolveReceiptDifferenceResponse};
-use stockmesh_types::{ExceptionCode, MAX_QUANTITY, OrderId, Quantity, Reason, Reject, StockKey};
+use stockmesh_types::{DAY_MS, ExceptionCode, MAX_QUANTITY, OrderId, Quantity, Reason, Reject, StockKey};
 
 use super::expected::{about, fill_claim, id_of_transfer, known, shipped_so_far, transfer_of};
 use super::reverse::expect_again;
@@ -27,7 +27,7 @@ use crate::site::{
 };
 
 /// Milliseconds for which a closed receipt is kept, so that late goods are still matched.
-const KNOWN_AFTER_CLOSE_MS: i64 = 30 * 86_400_000;
+const KNOWN_AFTER_CLOSE_MS: i64 = 30 * DAY_MS;
 /// Longest record of an expected receipt: it must fit into one value of the store.
 const MAX_RECORD_BYTES: usize = 64 * 1024;
 

@@ -6,12 +6,10 @@
 //! Must not know: the command that uses the labour.
 
 use stockmesh_proto::feed::v1::CapacityReported;
-use stockmesh_types::{LogTime, Quantity};
+use stockmesh_types::{HOUR_MS, LogTime, Quantity};
 
 use super::Draft;
 use crate::outbound::{OutboundKey, OutboundValue};
-
-const HOUR_MS: i64 = 3_600_000;
 
 /// The labour at a time: the day's, and the hour's if the hour has a capacity.
 pub(crate) struct Labour {

@@ -187,7 +187,7 @@ impl Draft<'_> {
             }
             let known = self.site.lots.get(&(key.clone(), group.lot.clone())).is_some();
             if lots && group.expiry.is_none() && days > 0 && !known {
-                group.expiry = Some(BusinessDate::from_days(today.days() + days));
+                group.expiry = Some(today.plus_days(days));
             }
         }
         Ok(units)

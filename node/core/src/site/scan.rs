@@ -235,7 +235,7 @@ fn date(digits: &str, today: BusinessDate) -> Result<BusinessDate, Reject> {
     }
     let (next_year, next_month) = if month == 12 { (year + 1, 1) } else { (year, month + 1) };
     let next = BusinessDate::parse(&format!("{next_year:04}-{next_month:02}-01")).map_err(|_| wrong())?;
-    Ok(BusinessDate::from_days(next.days() - 1))
+    Ok(next.plus_days(-1))
 }
 
 /// Net weight in grams of AI 310n: six digits of kilograms, n of them decimals. Never rounded.

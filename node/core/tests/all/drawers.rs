@@ -14,7 +14,7 @@ use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashReason, Disposition};
 use stockmesh_proto::node::v1::Drawer;
-use stockmesh_types::{Currency, Money, NodeId, Principal, PrincipalKind, Reason};
+use stockmesh_types::{Currency, HOUR_MS, Money, NodeId, Principal, PrincipalKind, Reason};
 
 fn euros(minor: i64) -> Money {
     Money { currency: Currency::new("EUR").unwrap(), minor }
@@ -224,8 +224,6 @@ fn cash_that_is_taken_during_a_count_belongs_to_the_next() {
     let sums = [first, next].map(|one| (one.float_minor, one.sales_minor, one.difference_minor()));
     assert_eq!((sums, differences(&node)), ([(10_000, 500, 0), (10_000, 1_000, 0)], vec![]));
 }
-
-const HOUR_MS: i64 = 3_600_000;
 
 /// Reports a cash sale of 5.00 that was made at a time.
 fn report(node: &mut TestNode, id: &str, time_ms: i64) {

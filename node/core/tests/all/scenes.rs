@@ -8,7 +8,7 @@ use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::feed::v1::{DeclineReason, Disposition, DispositionOutcome, RefundReason};
 use stockmesh_proto::node::v1::ShortPickReason;
-use stockmesh_types::{Currency, ItemId, LogTime, Money, NodeId, Quantity, StockKey};
+use stockmesh_types::{Currency, ItemId, Money, NodeId, Quantity, StockKey};
 
 use crate::common::*;
 
@@ -161,7 +161,7 @@ pub fn wave(cut_off_time_ms: i64) -> Command {
 }
 
 pub fn capacity(days_ahead: i64, day_units: Quantity, hours: &[(u32, Quantity)]) -> Command {
-    let date = stockmesh_types::BusinessDate::from_days(LogTime(NOON).date().days() + days_ahead);
+    let date = stockmesh_types::LogTime(NOON).date().plus_days(days_ahead);
     Command::SetCapacity(SetCapacity { date, day_units, hours: hours.iter().copied().collect() })
 }
 

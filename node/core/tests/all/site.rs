@@ -295,7 +295,7 @@ fn a_lot_without_a_date_gets_the_shelf_life_of_its_item() {
     let mut node = stocked();
     node.ask(goods("r", "L", 1, SELLABLE, vec![group(1, "L-9", "", "")])).unwrap();
     let lot = node.state.site().lot(&key("L"), &label("L-9")).unwrap();
-    assert_eq!(lot.expiry, Some(BusinessDate::from_days(LogTime(node.now).date().days() + 30)));
+    assert_eq!(lot.expiry, Some(LogTime(node.now).date().plus_days(30)));
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn sum(bills: &[Bill]) -> i64 {
 impl Proposal {
     async fn load(visitor: &Visitor) -> Result<Self, Reject> {
         let due_by = match chosen(visitor, &DUE_TO).as_str() {
-            "" => BusinessDate::from_days(BusinessDate::parse(&today(visitor))?.days() + DAYS_AHEAD).to_string(),
+            "" => BusinessDate::parse(&today(visitor))?.plus_days(DAYS_AHEAD).to_string(),
             day => BusinessDate::parse(day)?.to_string(),
         };
         let (client, message) =

@@ -10,10 +10,10 @@ use maud::{Html, html};
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind};
 use stockmesh_types::Reject;
+use stockmesh_types::time::{WEEKDAYS, clock};
 
 use crate::items::{self, catalog};
 
-pub const WEEKDAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 pub const WHOLE_PPM: u32 = 1_000_000;
 /// Names in one list; the rest are counted.
 const MAX_NAMES: usize = 7;
@@ -67,10 +67,6 @@ fn after(lead: &str, text: &str) -> String {
 /// `12.5`.
 pub fn plain_percent(ppm: u32) -> String {
     format!("{}.{:04}", ppm / 10_000, ppm % 10_000).trim_end_matches('0').trim_end_matches('.').to_owned()
-}
-
-pub fn clock(minute: u32) -> String {
-    format!("{:02}:{:02}", minute / 60, minute % 60)
 }
 
 /// The discount without its goods: `20% off`.

@@ -10,9 +10,10 @@ use maud::{Html, html};
 use stockmesh_desk_core::promotions::{MAX_UPLIFT_PERCENT, invalid};
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind, PromotionTier};
+use stockmesh_types::time::{WEEKDAYS, clock};
 use stockmesh_types::{MAX_QUANTITY, Reject};
 
-use super::description::{WEEKDAYS, WHOLE_PPM, clock, plain_percent};
+use super::description::{WHOLE_PPM, plain_percent};
 use crate::prices;
 use crate::promotions::Audiences;
 use crate::promotions::READ;

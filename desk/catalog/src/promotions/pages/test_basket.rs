@@ -6,9 +6,10 @@ use kit::web::{Cell, Column, Editor, Entries, Field, Reply, Table, Tone, amounts
 use maud::{Html, html};
 use stockmesh_office_proto::v1::{GetPromotionTrialRequest, GetPromotionTrialResponse, PromotionRecord};
 use stockmesh_proto::desk::v1::{OfferOutcome, QuoteLine};
+use stockmesh_types::time::clock;
 use stockmesh_types::{MAX_QUANTITY, Reject};
 
-use super::description::{Names, clock};
+use super::description::Names;
 use super::detail;
 use super::form_fields::{Choices, list_of, minute_of, money_of};
 use crate::items::catalog::{self, Among};

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use kit::store::{Connection, Row, StoreError, columns, from_row, params};
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_service::moment;
+use stockmesh_types::DAY_MS;
 
 use crate::partners::folder::{REFUSED, TAKEN};
 
@@ -54,7 +55,7 @@ CREATE TABLE partner_line (
 /// Offset added to a booked line's position, to record the remainder that could not be booked.
 pub const BESIDE: u64 = 1 << 32;
 /// How long a control number is remembered. Senders eventually restart their numbering.
-const KNOWN_MS: i64 = 366 * 86_400_000;
+const KNOWN_MS: i64 = 366 * DAY_MS;
 /// Documents of a file that are shown.
 const SHOWN: usize = 200;
 /// Maximum documents named in the explanation of a file's state.

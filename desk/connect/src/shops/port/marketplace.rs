@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use stockmesh_formats::payouts::SettledOrder;
 use stockmesh_office_proto::v1::MarketplaceSettings;
-use stockmesh_types::{BusinessDate, Currency};
+use stockmesh_types::{BusinessDate, Currency, HOUR_MS};
 
 use super::ShopError;
 
 /// An order that has not shipped this long before its deadline gets an exception. A day's end leaves the afternoon to act.
-pub const LAST_CALL_MS: i64 = 8 * 3_600_000;
+pub const LAST_CALL_MS: i64 = 8 * HOUR_MS;
 
 /// A marketplace's terms for one order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use stockmesh_desk_core::set_aside::Rule;
 use stockmesh_desk_core::shop_setup::{SUFFIX, domain, site_address};
 use stockmesh_office_proto::v1::{ShopifyLocation, ShopifySetAside, ShopifySettings};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, Reason, Reject, Role};
+use stockmesh_types::{HOUR_MS, Principal, Reason, Reject, Role};
 
 use super::{amazon, check, maintenance, webhooks};
 use crate::shops::port::shopify::number;
@@ -22,7 +22,7 @@ use crate::shops::{self, ShopSettings};
 const MAX_TEXT: usize = 200;
 const MAX_SERVICES: usize = 100;
 /// How long webhooks may be signed with a secret that was replaced.
-const ROTATION_MS: i64 = 48 * 3_600_000;
+const ROTATION_MS: i64 = 48 * HOUR_MS;
 
 pub enum Command {
     Save {

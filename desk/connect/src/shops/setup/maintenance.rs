@@ -11,7 +11,7 @@ use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::shop_setup::has_scope;
 use stockmesh_office_proto::v1::ShopifySettings;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Backoff;
+use stockmesh_types::{Backoff, HOUR_MS};
 
 use super::{actions, check, products, webhooks};
 use crate::shops::port::{Kind, Shop, ShopError, amazon};
@@ -21,7 +21,7 @@ use crate::shops::{stock, supervisor};
 /// Shopify drops a subscription without notice after hours of failed deliveries.
 const CHECK_MS: i64 = 10 * 60_000;
 /// Age at which all variants are read again.
-const SCAN_MS: i64 = 3_600_000;
+const SCAN_MS: i64 = HOUR_MS;
 const RELEASE_ATTEMPTS: usize = 5;
 const SHOPS_AT_ONCE: usize = 4;
 

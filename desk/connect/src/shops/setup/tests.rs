@@ -8,7 +8,7 @@ use kit::testing::{History, config_of};
 use kit::web::Selection;
 use stockmesh_desk_core::shop_setup::SCOPES;
 use stockmesh_office_proto::v1::{ShopifyLocation, ShopifySettings};
-use stockmesh_types::Principal;
+use stockmesh_types::{MINUTE_MS, Principal};
 
 use super::actions::{self, Command};
 use super::{check, products, webhooks};
@@ -197,7 +197,6 @@ fn a_lost_match_is_an_exception_until_it_is_mended_or_checked() {
 
 #[test]
 fn an_order_that_no_poll_has_listed_is_found_once() {
-    const MINUTE_MS: i64 = 60_000;
     let office = Office::new();
     office.save("tea", 1, "", "leeds");
     office.preview_and_start();

@@ -13,14 +13,14 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, to_status};
-use stockmesh_types::Reason;
+use stockmesh_types::{HOUR_MS, Reason};
 use tonic::Status;
 
 use crate::shops::orders::{KEPT_SECONDS, ask, release};
 use crate::shops::port::Placed;
 use crate::shops::{ShopConnection, conversion};
 
-const TURN_MS: i64 = 22 * 3_600_000;
+const TURN_MS: i64 = 22 * HOUR_MS;
 /// About two weeks.
 const TURNS: i64 = 15;
 const TURN: char = '/';

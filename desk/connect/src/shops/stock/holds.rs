@@ -20,7 +20,7 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::Reason;
+use stockmesh_types::{HOUR_MS, Reason};
 use tonic::Status;
 
 use crate::shops::ShopConnection;
@@ -30,7 +30,7 @@ use crate::shops::port::Placed;
 /// A hold is extended when it has less time left. The desk may be down for this long.
 const MARGIN_MS: i64 = 45 * 60_000;
 /// Age at which a hold is replaced. The coordinator refuses to extend it after 23 hours.
-const RETIREMENT_MS: i64 = 22 * 3_600_000;
+const RETIREMENT_MS: i64 = 22 * HOUR_MS;
 /// No stream tells of a hold that lapses, so all are listed at this interval, plus a pause for each.
 const INTERVAL: Duration = Duration::from_secs(2);
 const PAUSE_PER_HOLD_MS: u64 = 1;

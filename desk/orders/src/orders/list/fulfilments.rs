@@ -7,9 +7,8 @@ use std::ops::Range;
 
 use kit::store::{Connection, StoreError, columns, from_row, params, to_json};
 use stockmesh_desk_core::order_list::fulfilment::Fulfilment;
+use stockmesh_types::HOUR_MS;
 
-/// Span of a site's sums.
-pub const HOUR_MS: i64 = 3_600_000;
 /// Span of the network's sums: in every time zone, a day begins with one.
 const QUARTER_MS: i64 = HOUR_MS / 4;
 

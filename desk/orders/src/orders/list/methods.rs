@@ -81,7 +81,7 @@ pub(super) fn query_of(request: ListOrdersRequest, locale: &Locale) -> Result<Or
             return Ok(None);
         }
         let day = BusinessDate::parse(date).map_err(|reject| reject.field(field))?;
-        Ok(Some(locale.first_moment(BusinessDate::from_days(day.days() + days_later))))
+        Ok(Some(locale.first_moment(day.plus_days(days_later))))
     };
     let sort = if sort.is_empty() { "-placed" } else { sort.as_str() };
     let name = sort.strip_prefix('-').unwrap_or(sort);

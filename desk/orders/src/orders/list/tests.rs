@@ -16,10 +16,10 @@ use stockmesh_proto::feed::v1::{
     EntryBody, OrderPlaced, OrderPromised, PromisedPart, PromisedUnits, ShipmentDispatched, ShipmentLine, WaitingUnits,
 };
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{BusinessDate, FeedId, LogTime, Principal, Reason};
+use stockmesh_types::{BusinessDate, FeedId, HOUR_MS, LogTime, Principal, Reason};
 use tempfile::TempDir;
 
-use super::fulfilments::{self, HOUR_MS, Sums};
+use super::fulfilments::{self, Sums};
 use super::methods::query_of;
 use super::{notes, queries, refresh};
 

@@ -5,11 +5,9 @@
 
 use stockmesh_desk_core::payments::{Authorised, Disputes, Outcome, Payment, Verb};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{HOUR_MS, Reason, Reject};
 
 use super::{News, PaymentPage, PaymentProvider, Task};
-
-const HOUR_MS: i64 = 3_600_000;
 
 /// The provider.
 pub struct Simulated;

@@ -9,7 +9,7 @@ use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, rank};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{HOUR_MS, Reason, Reject};
 
 use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble, unreadable};
 use super::objects::{Event, EventObject, Label, NewShipment, ScanForm, Shipment, TrackedShipment, Tracker};
@@ -17,7 +17,6 @@ use super::{Bought, Carrier, CarrierError, Consignment, Files, GatewayError, Set
 
 /// Beginning of the header that signs an event.
 const SIGNED: &str = "hmac-sha256-hex=";
-const HOUR_MS: i64 = 3_600_000;
 /// Rates of one shipment that are tried, while a packer waits.
 const MOST_PURCHASES: usize = 3;
 /// Limit of a response: a shipment with hundreds of rates, or a label's file.

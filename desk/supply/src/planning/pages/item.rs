@@ -124,7 +124,7 @@ fn demand_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate
         mean_thousandths: week.mean_thousandths,
         high: week.high,
     });
-    let first = BusinessDate::from_days(today.days() - 7 * sold.len() as i64);
+    let first = today.plus_days(-7 * sold.len() as i64);
     chart(say::DEMAND, say::DEMAND_BASIS, first, &sold).render_weeks(locale, &coming.collect::<Vec<_>>())
 }
 

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use stockmesh_office_proto::v1::Purchase;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, Reason, Reject};
 
 use crate::purchases;
 
@@ -25,7 +25,7 @@ CREATE TABLE supplier_link (
 ";
 
 /// How long a link outlasts its order, so that the invoice can still be uploaded.
-const AFTER_CLOSE_MS: i64 = 30 * 24 * 3_600_000;
+const AFTER_CLOSE_MS: i64 = 30 * DAY_MS;
 const REPLACED: &str = "supplier link";
 const SECRET_BYTES: usize = 24;
 

@@ -20,7 +20,7 @@ use maud::{Html, html};
 use stockmesh_desk_core::purchase_documents::{DocumentLine, Purpose};
 use stockmesh_desk_core::purchases::is_open;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, PrincipalKind, Reason, Reject};
+use stockmesh_types::{DAY_MS, Principal, PrincipalKind, Reason, Reject};
 use tokio::sync::Semaphore;
 
 use super::inbox::{self, InvoiceInbox, NewDocument};
@@ -34,7 +34,7 @@ const INVOICE: Field = Field::upload("file", say::INVOICE, ".pdf").hint(say::INV
 const FORM_BYTES: usize = 16 << 10;
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(120);
 /// A later date is taken for a typing error.
-const HORIZON_MS: i64 = 730 * 24 * 3_600_000;
+const HORIZON_MS: i64 = 730 * DAY_MS;
 
 /// The order that a valid link opens. It is extracted before a request's body is read.
 pub struct Portal {

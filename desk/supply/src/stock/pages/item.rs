@@ -207,7 +207,7 @@ async fn history_card(visitor: &Visitor, stock: &StockRow, site: &str) -> Result
     let (locale, mut period) = (&visitor.locale, Period::of(visitor, "30d")?);
     // A line needs several days.
     let days = period.days().clamp(7, MAX_DAYS);
-    period.first = BusinessDate::from_days(period.last.days() + 1 - days);
+    period.first = period.last.plus_days(1 - days);
     let request = GetStockHistoryRequest {
         item: stock.item.clone(),
         node: site.to_owned(),

@@ -11,7 +11,7 @@ use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{CreateTransferRequest, Transfer, TransferLine};
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{BusinessDate, MAX_QUANTITY, Reason, Reject};
+use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 
 use super::components::{ItemFacts, active_sites, coming_date, item_cell};
 use super::size_grid::{self, SizeGrid};
@@ -52,7 +52,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let source = if destination == site { visitor.query.get("from") } else { site };
     let editor = Editor::new(&visitor.locale)
         .with(&NUMBER, suggested_number(&visitor))
-        .with(&EXPECTED, BusinessDate::from_days(today(&visitor.desk).days() + USUAL_DAYS).to_string())
+        .with(&EXPECTED, today(&visitor.desk).plus_days(USUAL_DAYS).to_string())
         .with(&SOURCE, source)
         .with(&DESTINATION, destination)
         .with_keys(LINES, &ITEM, visitor.query.all("key"))

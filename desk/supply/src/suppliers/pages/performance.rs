@@ -37,7 +37,7 @@ const BILL_PAGES: usize = 40;
 const BILLS_PER_PAGE: i32 = 500;
 
 fn year_until(last: BusinessDate) -> Period {
-    Period { first: BusinessDate::from_days(last.days() - 364), last }
+    Period { first: last.plus_days(-364), last }
 }
 
 /// The bills of a period, by reference. The empty reference stands for all.
@@ -47,7 +47,7 @@ async fn count_bills(
     period: Period,
 ) -> Result<BTreeMap<String, BillCounts>, Reject> {
     let (locale, mut counts) = (desk.locale(), BTreeMap::<String, BillCounts>::new());
-    let times = locale.first_moment(period.first)..locale.first_moment(BusinessDate::from_days(period.last.days() + 1));
+    let times = locale.first_moment(period.first)..locale.first_moment(period.last.plus_days(1));
     'references: for supplier in references.into_iter().filter(|text| text.is_empty() || PartyId::check(text).is_ok()) {
         let mut request =
             ListInvoicesRequest { page_size: BILLS_PER_PAGE, supplier, newest_first: true, ..Default::default() };

@@ -9,7 +9,7 @@ use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, required};
 use stockmesh_proto::feed::v1::{
     BankLineMatched, BankLineUnmatched, BankOpeningBooked, BankRuleSet, BankStatementWithdrawn,
 };
-use stockmesh_types::{BusinessDate, LegalEntity, Money, Reason, Reject};
+use stockmesh_types::{LegalEntity, Money, Reason, Reject};
 
 use super::bank::{document_of, known_statement};
 use super::bank_parts::{Reconciling, apply, check_account, check_part, check_takings, check_undo};
@@ -255,7 +255,7 @@ fn post_opening<B: Reconciling>(
     minor: i64,
 ) -> Posted<(), B> {
     if minor != 0 {
-        let stamp = handed.stamp_on(BusinessDate::from_days(statement.from_date.days() - 1));
+        let stamp = handed.stamp_on(statement.from_date.plus_days(-1));
         let postings = pair(statement, minor, chart_line(Role::OpeningEquity).name.to_owned());
         let about = format!("Opening balance of bank account {}", statement.bank);
         books.enter_postings(BANK_OPENED, &statement.entity, statement.currency, &stamp, about, postings)?;
@@ -275,7 +275,7 @@ pub(super) fn opening_booked<B: Reconciling>(
         return Err(Reject::new(Reason::InvalidValue, "the amount is 0, or too large").field("amount_minor").into());
     }
     handed.check_second_or_alone(books.settings(), &statement.received_by, "this statement")?;
-    let day = books.open_day_from(&statement.entity, BusinessDate::from_days(statement.from_date.days() - 1));
+    let day = books.open_day_from(&statement.entity, statement.from_date.plus_days(-1));
     check_may_post(books, day, &statement.entity, &handed.author, "statement_id")?;
     post_opening(books, handed, &mut statement, fact.amount_minor)?;
     books.put_statement(statement);

@@ -174,7 +174,7 @@ pub(super) fn check_takings<B: Reconciling>(
         let held = balances.iter().find(|(name, currency, _)| *name == account && *currency == statement.currency);
         // A refund day that the line settles is in `taken` already.
         let last_day = same().filter_map(|one| one.date).max();
-        let since = last_day.map_or(line_date, |day| BusinessDate::from_days(day.days() + 1));
+        let since = last_day.map_or(line_date, |day| day.plus_days(1));
         let of = Takings { entity: &statement.entity, account: &account, currency: statement.currency, since };
         let open_minor = held.map_or(0, |held| held.2) + books.net_refunds(of)?;
         let what = if one.kind == PartKind::Cash { "the cash" } else { "the card takings" };

@@ -2,7 +2,7 @@
 
 use stockmesh_proto::feed::v1::{AdjustReason, DeclineReason, MoveReason};
 use stockmesh_proto::node::v1::ShortPickReason;
-use stockmesh_types::{LogTime, Quantity, StockKey};
+use stockmesh_types::{DAY_MS, LogTime, Quantity, StockKey};
 
 use crate::command::Command;
 use crate::documents::{BookedDifference, DocumentKind};
@@ -13,7 +13,7 @@ use crate::site::{CountId, CountLine};
 /// Differences that are remembered for one item.
 const MAX_DIFFERENCES: usize = 16;
 /// How long a delivery may stand in the stockroom before it is received: a weekend.
-const UNRECEIVED_MS: i64 = 3 * 86_400_000;
+const UNRECEIVED_MS: i64 = 3 * DAY_MS;
 
 /// Remembers the difference of a line that is booked now. Serial numbers say by themselves which units came or went.
 pub(super) fn remember(draft: &mut Draft<'_>, id: CountId, key: &StockKey, line: &CountLine, delta: Quantity) {

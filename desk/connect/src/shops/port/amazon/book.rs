@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 
 use desk_orders::orders::shop_sync::tables::Changed;
 use stockmesh_desk_core::shops::ShopParcel;
+use stockmesh_types::{DAY_MS, HOUR_MS};
 
 use super::objects::Order;
 
 /// Age up to which a sweep finds open orders.
-pub const OPEN_MS: i64 = 30 * 24 * 3_600_000;
+pub const OPEN_MS: i64 = 30 * DAY_MS;
 /// Time for which an order that has ended stays. It may explain a fall of a level since that was last read.
-const ENDED_MS: i64 = 2 * 3_600_000;
+const ENDED_MS: i64 = 2 * HOUR_MS;
 /// After this long without an answer, the book is no longer current.
 const GAP_MS: i64 = 15 * 60_000;
 /// Pauses between searches that make one between sweeps.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use stockmesh_desk_core::shops::{InShop, OrderDetails, ShopParcel};
 use stockmesh_formats::orders::{Paid, Person};
-use stockmesh_types::{Currency, LogTime};
+use stockmesh_types::{Currency, HOUR_MS, LogTime};
 
 use super::super::marketplace::{LAST_CALL_MS, MarketplaceOrder};
 use super::super::{Goods, Placed, State, excerpt, written};
@@ -26,7 +26,7 @@ const CANCEL_REQUESTED: &str =
     "the buyer asks to cancel, so it is on hold: cancel it in Seller Central, or release the hold to ship it";
 const LAST_CALL: &str = "Amazon's latest shipping day is ending or over, and goods have not left: ship them now";
 /// A day's end in the marketplace may be the next morning in UTC.
-const HALF_DAY_MS: i64 = 12 * 3_600_000;
+const HALF_DAY_MS: i64 = 12 * HOUR_MS;
 
 impl Order {
     pub fn status(&self) -> &str {

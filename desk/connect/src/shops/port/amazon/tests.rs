@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::ShopParcel;
 use stockmesh_proto::common::v1::{LinePrice, Order as WireOrder};
-use stockmesh_types::Charge;
+use stockmesh_types::{Charge, HOUR_MS};
 
 use super::super::{Settings, State};
 use super::book::{Book, Search};
@@ -13,7 +13,6 @@ use crate::shops::conversion;
 
 /// 2027-03-01T09:00:00Z.
 const PLACED_MS: i64 = 1_803_891_600_000;
-const HOUR_MS: i64 = 3_600_000;
 const UK: &str = "UK";
 
 fn money(amount: &str) -> Value {

@@ -12,6 +12,7 @@ use ring::digest::{SHA256, digest};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use stockmesh_types::DAY_MS;
 
 use super::super::{Settings, ShopError, excerpt};
 
@@ -20,7 +21,7 @@ pub const VERSION: &str = "2026-07";
 /// End of its support, a year after its release.
 const END: &str = "2027-07-01";
 /// How long before that day an exception asks for an upgrade.
-const NOTICE_MS: i64 = 90 * 24 * 3_600_000;
+const NOTICE_MS: i64 = 90 * DAY_MS;
 const MAX_BYTES: usize = 16 * 1024 * 1024;
 /// Attempts of a request that is throttled.
 const ATTEMPTS: usize = 8;

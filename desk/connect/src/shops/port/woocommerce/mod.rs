@@ -22,6 +22,7 @@ use kit::http::TrustError;
 use stockmesh_desk_core::shops::{InShop, News};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
+use stockmesh_types::HOUR_MS;
 
 use super::{
     CatalogSettings, Inventory, Level, LevelOutcome, Listing, NEWEST, Placed, Settings, Shop, ShopError, mark,
@@ -32,7 +33,6 @@ use objects::{ListedOrder, Order, Product};
 
 /// Prefix of the reservations that the shop's plugin asks for.
 pub const RESERVATION: &str = "woo.";
-const HOUR_MS: i64 = 3_600_000;
 const LISTED: &str = "_fields=id,status,date_created_gmt,date_modified_gmt,meta_data";
 
 pub struct WooCommerce {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use stockmesh_service::clock::now_ms;
+use stockmesh_types::{DAY_MS, HOUR_MS};
 use tokio::sync::Mutex;
 
 use super::super::{Inventory, Level, LevelOutcome, LocatedLevel, ShopError};
@@ -23,11 +24,11 @@ const OPEN: [&str; 3] = ["pending", "processing", "on-hold"];
 const ORDER_FIELDS: &str =
     "_fields=id,status,created_via,date_created_gmt,date_modified_gmt,meta_data,line_items,refunds";
 /// Older orders are not counted: many shops never complete theirs.
-const OPEN_MS: i64 = 30 * 24 * 3_600_000;
+const OPEN_MS: i64 = 30 * DAY_MS;
 /// WooCommerce's usual time for holding the stock of an unpaid checkout.
-const HOLD_MS: i64 = 3_600_000;
+const HOLD_MS: i64 = HOUR_MS;
 /// Age at which all open orders are read again: a deleted one is in no list.
-const RELOAD_MS: i64 = 3_600_000;
+const RELOAD_MS: i64 = HOUR_MS;
 /// The most that the shop's clock may be behind ours.
 const CLOCK_MS: i64 = 10 * 60_000;
 /// Writes of a level that does not stay, before a person is told.

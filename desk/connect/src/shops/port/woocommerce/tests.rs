@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use stockmesh_desk_core::shops::InShop;
 use stockmesh_formats::orders::Paid;
 use stockmesh_service::moment;
+use stockmesh_types::HOUR_MS;
 
 use super::super::{Amount, Placed, State};
 use super::objects::Order;
@@ -14,7 +15,6 @@ use crate::shops::orders::unpaid_due_ms;
 use crate::shops::port::Settings;
 
 const PLACED: &str = "2027-01-03T10:00:00";
-const HOUR_MS: i64 = 3_600_000;
 
 fn line(id: u64, quantity: i64, [subtotal, total, tax]: [&str; 3], rate: u64) -> Value {
     let taxes = json!([{ "id": rate, "total": tax, "subtotal": tax }]);
