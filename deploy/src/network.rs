@@ -21,9 +21,9 @@ use stockmesh_proto::desk::v1::ListPriceChangesRequest;
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::finance::v1::ListJournalEntriesRequest;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
-use stockmesh_service::Cluster;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
+use stockmesh_service::{Cluster, all_pages};
 use stockmesh_types::Reason;
 use tonic::Status;
 use tonic::transport::Channel;
@@ -61,33 +61,22 @@ fn desk(launcher: &Launcher, business: &Business) -> Cluster {
 }
 
 pub(crate) async fn nodes(launcher: &Launcher, business: &Business) -> Result<Vec<Node>, Status> {
-    let (coordinator, mut nodes, mut page_token) =
-        (launcher.client(ServiceKind::Coordinator, replicas(business)), Vec::new(), String::new());
-    loop {
+    let coordinator = launcher.client(ServiceKind::Coordinator, replicas(business));
+    Ok(all_pages!(nodes, |page_token| {
         let request = &ListNodesRequest { page_size: 1_000, page_token };
         let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(request.clone()).await };
-        let page = coordinator.call(list).await?;
-        nodes.extend(page.nodes);
-        if page.next_page_token.is_empty() {
-            return Ok(nodes);
-        }
-        page_token = page.next_page_token;
-    }
+        coordinator.call(list).await?
+    }))
 }
 
 /// The sites as the desk has them, with their present names and addresses.
 pub(crate) async fn profiles(launcher: &Launcher, business: &Business) -> Result<Vec<SiteProfile>, Status> {
-    let (desk, mut sites, mut page_token) = (desk(launcher, business), Vec::new(), String::new());
-    loop {
+    let desk = desk(launcher, business);
+    Ok(all_pages!(sites, |page_token| {
         let request = &ListSitesRequest { page_size: 1_000, page_token };
         let list = |channel| async move { SiteDirectoryServiceClient::new(channel).list_sites(request.clone()).await };
-        let page = desk.call(list).await?;
-        sites.extend(page.sites);
-        if page.next_page_token.is_empty() {
-            return Ok(sites);
-        }
-        page_token = page.next_page_token;
-    }
+        desk.call(list).await?
+    }))
 }
 
 /// A registered node.

@@ -23,7 +23,7 @@ use stockmesh_proto::feed::v1::SupplierInvoiceReceived;
 use stockmesh_proto::tax_rates::TaxRates;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::known_reason;
-use stockmesh_service::{Cluster, Dialer, Security};
+use stockmesh_service::{Cluster, Dialer, Security, all_pages};
 use stockmesh_types::{LogTime, PrincipalKind, Reason, Reject, country_code};
 
 use crate::writer::WriterHandle;
@@ -204,21 +204,16 @@ impl CoordinatorView {
     /// The [`territory`] of each site; `None`: the coordinator has not answered since finance started.
     pub(crate) async fn site_countries(&self) -> Option<BTreeMap<String, String>> {
         let Some(coordinator) = &self.coordinator else { return Some(BTreeMap::new()) };
-        let (mut countries, mut request) =
-            (BTreeMap::new(), ListNodesRequest { page_size: 1_000, ..Default::default() });
-        loop {
-            let message = &request;
-            let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(message.clone()).await };
+        let nodes = all_pages!(nodes, |page_token| {
+            let request = &ListNodesRequest { page_size: 1_000, page_token };
+            let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(request.clone()).await };
             let Ok(page) = coordinator.call(list).await else { return self.last().countries.clone() };
-            for node in page.nodes {
-                let place = node.place.unwrap_or_default();
-                countries
-                    .insert(node.node, territory(country_code(&place.country_code), &place.postal_code).to_owned());
-            }
-            if page.next_page_token.is_empty() {
-                return Some(self.last().countries.insert(countries).clone());
-            }
-            request.page_token = page.next_page_token;
-        }
+            page
+        });
+        let countries = nodes.into_iter().map(|node| {
+            let place = node.place.unwrap_or_default();
+            (node.node, territory(country_code(&place.country_code), &place.postal_code).to_owned())
+        });
+        Some(self.last().countries.insert(countries.collect()).clone())
     }
 }

@@ -19,7 +19,7 @@ use stockmesh_proto::coordinator::v1::{ApproveCreditRequest, HoldOrderRequest, L
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{explain, known_reason};
-use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security};
+use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security, all_pages};
 use stockmesh_types::{BusinessDate, LogTime, PrincipalKind, Reason};
 use tokio::sync::watch;
 use tonic::Status;
@@ -204,23 +204,15 @@ impl Judging {
     }
 
     async fn held(&self) -> Result<Vec<OrderOnHold>, Status> {
-        let (mut held, mut page_token) = (Vec::new(), String::new());
-        loop {
-            let request = ListHeldOrdersRequest { page_size: PAGE, page_token, reason: HoldReason::Credit.into() };
-            let page = self.coordinator.call(|channel| {
-                let request = request.clone();
-                async move {
-                    let client = OrderHoldServiceClient::new(channel);
-                    client.max_decoding_message_size(MAX_MESSAGE_BYTES).list_held_orders(request).await
-                }
-            });
-            let page = page.await?;
-            held.extend(page.orders.into_iter().filter_map(OrderOnHold::of));
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                return Ok(held);
-            }
-        }
+        let orders = all_pages!(orders, |page_token| {
+            let request = &ListHeldOrdersRequest { page_size: PAGE, page_token, reason: HoldReason::Credit.into() };
+            let list = |channel| async move {
+                let client = OrderHoldServiceClient::new(channel);
+                client.max_decoding_message_size(MAX_MESSAGE_BYTES).list_held_orders(request.clone()).await
+            };
+            self.coordinator.call(list).await?
+        });
+        Ok(orders.into_iter().filter_map(OrderOnHold::of).collect())
     }
 
     /// The message to the coordinator about a verdict; `None` if the coordinator already knows the verdict.

@@ -28,18 +28,12 @@ const MAX_SHOWN: usize = 20;
 
 /// All pages of a site's list.
 macro_rules! list {
-    ($cluster:expr, $client:ident, $method:ident, $request:ident, $node:expr, $field:ident) => {{
-        let (mut all, mut page_token) = (Vec::new(), String::new());
-        loop {
+    ($cluster:expr, $client:ident, $method:ident, $request:ident, $node:expr, $field:ident) => {
+        stockmesh_service::all_pages!($field, |page_token| {
             let request = $request { node: $node.to_owned(), page_size: 1_000, page_token, item: String::new() };
-            let page = ask!($cluster, $client, $method, request).map_err(refused)?;
-            all.extend(page.$field);
-            if page.next_page_token.is_empty() {
-                break all;
-            }
-            page_token = page.next_page_token;
-        }
-    }};
+            ask!($cluster, $client, $method, request).map_err(refused)?
+        })
+    };
 }
 
 /// Prints the comparison, and returns whether everything agrees.

@@ -6,6 +6,7 @@ use kit::rpc::Services;
 use kit::web::service_client::refusal;
 use prost::Message;
 use stockmesh_proto::coordinator::v1::{ListNodesRequest, ListNodesResponse, Node};
+use stockmesh_service::all_pages;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
@@ -49,16 +50,11 @@ impl Calls<'_> {
 
     /// All nodes of the network.
     pub async fn nodes(&self) -> Result<Vec<Node>, Reject> {
-        let (mut nodes, mut page_token) = (Vec::new(), String::new());
-        loop {
+        Ok(all_pages!(nodes, |page_token| {
             let message = ListNodesRequest { page_size: 1_000, page_token };
             let page: ListNodesResponse =
                 self.ask("stockmesh.coordinator.v1.NetworkService/ListNodes", &message).await?;
-            nodes.extend(page.nodes);
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                return Ok(nodes);
-            }
-        }
+            page
+        }))
     }
 }

@@ -60,9 +60,40 @@ pub fn page_size(wanted: i32) -> Result<usize, Reject> {
     }
 }
 
+/// Reads a list to its end, and returns the field `$rows` of all its pages. `$page` fetches the page that the token names. It runs in the calling
+/// function, so `.await` and `?` work in it: `all_pages!(nodes, |page_token| list(ListNodesRequest { page_size, page_token }).await?)`.
+#[macro_export]
+macro_rules! all_pages {
+    ($rows:ident, |$token:ident| $page:expr) => {{
+        let (mut rows, mut $token) = (Vec::new(), String::new());
+        loop {
+            let page = $page;
+            rows.extend(page.$rows);
+            $token = page.next_page_token;
+            if $token.is_empty() {
+                break rows;
+            }
+        }
+    }};
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_list_is_read_past_an_empty_page_to_its_end() {
+        struct Page {
+            numbers: Vec<u32>,
+            next_page_token: String,
+        }
+        let page = |token: String| match token.as_str() {
+            "" => Page { numbers: vec![1, 2], next_page_token: "second".into() },
+            "second" => Page { numbers: Vec::new(), next_page_token: "third".into() },
+            _ => Page { numbers: vec![3], next_page_token: String::new() },
+        };
+        assert_eq!(all_pages!(numbers, |token| page(token)), [1, 2, 3]);
+    }
 
     #[test]
     fn tokens_come_back_and_belong_to_their_list() {

@@ -19,6 +19,7 @@ use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataSe
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{Collection, GetNetworkDataRequest, ListNodesRequest, NetworkData, Node};
 use stockmesh_service::access::judge;
+use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{NodeId, Reason, Reject};
 
@@ -96,17 +97,11 @@ async fn poll(desk: &Desk) -> Result<Pace, Cause> {
 
 /// All nodes, as the coordinator has them now.
 pub async fn nodes(desk: &Desk) -> Result<Vec<Node>, Reject> {
-    let (mut nodes, mut page_token) = (Vec::new(), String::new());
-    loop {
+    Ok(all_pages!(nodes, |page_token| {
         let request = &ListNodesRequest { page_size: 1_000, page_token };
         let call = |channel| async move { NetworkServiceClient::new(channel).list_nodes(request.clone()).await };
-        let page = desk.coordinator.call(call).await.map_err(|status| refusal(&status))?;
-        nodes.extend(page.nodes);
-        if page.next_page_token.is_empty() {
-            return Ok(nodes);
-        }
-        page_token = page.next_page_token;
-    }
+        desk.coordinator.call(call).await.map_err(|status| refusal(&status))?
+    }))
 }
 
 /// Takes over the coordinator's nodes. Mostly nothing is new, which costs no transaction.

@@ -15,6 +15,7 @@ use stockmesh_proto::common::v1::Grade;
 use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::{KnownExchangeRate, ListExchangeRatesRequest, ListStockValuesRequest, StockValue};
+use stockmesh_service::all_pages;
 use stockmesh_types::{Principal, Reason, Reject, is_person};
 
 use crate::items;
@@ -107,19 +108,12 @@ pub async fn unit_costs(desk: &Desk, items: BTreeSet<String>, currency_code: &st
 pub async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<KnownExchangeRate>, Reject> {
     let mut rates = Vec::new();
     for code in currency_codes {
-        let mut request =
-            ListExchangeRatesRequest { page_size: 1_000, page_token: String::new(), currency_code: code.to_owned() };
-        loop {
-            let asked = &request;
+        rates.extend(all_pages!(rates, |page_token| {
+            let request = &ListExchangeRatesRequest { page_size: 1_000, page_token, currency_code: code.to_owned() };
             let ask =
-                |channel| async move { CurrencyServiceClient::new(channel).list_exchange_rates(asked.clone()).await };
-            let page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
-            rates.extend(page.rates);
-            if page.next_page_token.is_empty() {
-                break;
-            }
-            request.page_token = page.next_page_token;
-        }
+                |channel| async move { CurrencyServiceClient::new(channel).list_exchange_rates(request.clone()).await };
+            desk.finance.call(ask).await.map_err(|status| refusal(&status))?
+        }));
     }
     Ok(rates)
 }

@@ -25,6 +25,7 @@ use stockmesh_proto::coordinator::v1::{
     CancelLine, CancelOrderRequest, ExtendReservationRequest, GetOrderRequest, ListReservationsRequest,
     ReleaseReservationRequest, Reservation, ReservationState,
 };
+use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
@@ -556,22 +557,17 @@ async fn cancel(
 
 /// Open reservations that the shop made, or that set units aside for it.
 pub async fn reservations(desk: &Desk, link: &ShopConnection) -> Result<Vec<Reservation>, Status> {
-    let (mut found, mut page_token) = (Vec::new(), String::new());
-    loop {
+    let mut found: Vec<Reservation> = all_pages!(reservations, |page_token| {
         let request = ListReservationsRequest {
             page_size: i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX),
             page_token,
             state: ReservationState::Open.into(),
             channel: link.channel().to_owned(),
         };
-        let page = ask!(desk, link, ReservationServiceClient, list_reservations, request)?;
-        let is_its = |id: &str| link.shop.made(id) || stock::shop_of(id) == Some(&link.name);
-        found.extend(page.reservations.into_iter().filter(|one| is_its(&one.reservation_id)));
-        page_token = page.next_page_token;
-        if page_token.is_empty() {
-            return Ok(found);
-        }
-    }
+        ask!(desk, link, ReservationServiceClient, list_reservations, request)?
+    });
+    found.retain(|one| link.shop.made(&one.reservation_id) || stock::shop_of(&one.reservation_id) == Some(&link.name));
+    Ok(found)
 }
 
 pub(super) async fn extend(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {

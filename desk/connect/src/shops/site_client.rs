@@ -21,7 +21,7 @@ use stockmesh_proto::node::v1::{
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::retry_delay;
-use stockmesh_service::{Cluster, Dialer};
+use stockmesh_service::{Cluster, Dialer, all_pages};
 use stockmesh_types::{PrincipalKind, Reject};
 
 /// The node, for one caller.
@@ -90,8 +90,7 @@ impl Site<'_> {
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.
     pub async fn tasks(&self, order_id: &str, open_only: bool) -> Result<Vec<Task>, Reject> {
-        let (mut all, mut page_token) = (Vec::new(), String::new());
-        loop {
+        Ok(all_pages!(tasks, |page_token| {
             let request = ListTasksRequest {
                 node: self.node(),
                 page_size: most(),
@@ -100,13 +99,8 @@ impl Site<'_> {
                 order_id: order_id.to_owned(),
                 pickup_only: false,
             };
-            let page = ask!(self, NodeServiceClient::list_tasks, request).await?;
-            all.extend(page.tasks);
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                return Ok(all);
-            }
-        }
+            ask!(self, NodeServiceClient::list_tasks, request).await?
+        }))
     }
 
     /// Expected receipts that are open.
@@ -114,17 +108,11 @@ impl Site<'_> {
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.
     pub async fn inbounds(&self) -> Result<Vec<Inbound>, Reject> {
-        let (mut all, mut page_token) = (Vec::new(), String::new());
-        loop {
+        Ok(all_pages!(inbounds, |page_token| {
             let request =
                 ListInboundsRequest { node: self.node(), page_size: most(), page_token, inbound_id: String::new() };
-            let page = ask!(self, InboundServiceClient::list_inbounds, request).await?;
-            all.extend(page.inbounds);
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                return Ok(all);
-            }
-        }
+            ask!(self, InboundServiceClient::list_inbounds, request).await?
+        }))
     }
 
     /// Stock of an item, or of all.
@@ -132,16 +120,10 @@ impl Site<'_> {
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.
     pub async fn stock(&self, item: &str) -> Result<Vec<StockLevel>, Reject> {
-        let (mut all, mut page_token) = (Vec::new(), String::new());
-        loop {
+        Ok(all_pages!(levels, |page_token| {
             let request = ListStockRequest { node: self.node(), page_size: most(), page_token, item: item.to_owned() };
-            let page = ask!(self, NodeServiceClient::list_stock, request).await?;
-            all.extend(page.levels);
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                return Ok(all);
-            }
-        }
+            ask!(self, NodeServiceClient::list_stock, request).await?
+        }))
     }
 
     /// The item whose single units carry this barcode; `None`: the node knows none.

@@ -21,7 +21,7 @@ use stockmesh_proto::finance::v1::{ArchivedFeed, ListFeedsRequest, ReadFeedReque
 use stockmesh_service::link::FeedSink;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::status::explain;
-use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security};
+use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security, all_pages};
 use stockmesh_types::{FeedId, PrincipalKind, Reject};
 use tokio::sync::watch;
 use tonic::Status;
@@ -112,18 +112,12 @@ fn client(channel: Channel) -> FeedArchiveServiceClient<Channel> {
 }
 
 pub(super) async fn list_feeds(finance: &Cluster) -> Result<Vec<ArchivedFeed>, Status> {
-    let (mut feeds, mut page_token) = (Vec::new(), String::new());
-    loop {
+    Ok(all_pages!(feeds, |page_token| {
         let page_size = i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX);
         let request = &ListFeedsRequest { page_size, page_token, participant: String::new() };
         let list = |channel| async move { client(channel).list_feeds(request.clone()).await };
-        let page = finance.call(list).await?;
-        feeds.extend(page.feeds);
-        if page.next_page_token.is_empty() {
-            return Ok(feeds);
-        }
-        page_token = page.next_page_token;
-    }
+        finance.call(list).await?
+    }))
 }
 
 pub(super) async fn read_feed(

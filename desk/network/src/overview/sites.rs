@@ -19,6 +19,7 @@ use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClie
 use stockmesh_proto::coordinator::v1::{
     DueShipment, ListDueShipmentsRequest, ListWorkloadsRequest, NodeClosure, NodeWorkload,
 };
+use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, DAY_MS, LogTime, Reject};
 
@@ -98,16 +99,11 @@ fn orders(connection: &Connection, today: i64) -> Result<BTreeMap<String, Orders
 }
 
 async fn workloads(client: &ServiceClient) -> Result<BTreeMap<String, NodeWorkload>, Reject> {
-    let (mut all, mut page_token) = (BTreeMap::new(), String::new());
-    loop {
+    let all: Vec<NodeWorkload> = all_pages!(workloads, |page_token| {
         let message = ListWorkloadsRequest { page_size: 1_000, page_token };
-        let page = ask!(client, coordinator, NetworkServiceClient::list_workloads, message).await?;
-        all.extend(page.workloads.into_iter().map(|load| (load.node.clone(), load)));
-        if page.next_page_token.is_empty() {
-            return Ok(all);
-        }
-        page_token = page.next_page_token;
-    }
+        ask!(client, coordinator, NetworkServiceClient::list_workloads, message).await?
+    });
+    Ok(all.into_iter().map(|load| (load.node.clone(), load)).collect())
 }
 
 /// A site's first 1,000 shipments that no hold stops, up to a collection; 0: all.

@@ -24,15 +24,11 @@ macro_rules! fetch {
 /// Reads a list to its end. A failure returns from the calling function.
 macro_rules! fetch_all {
     ($desk:expr, $stub:ident :: $method:ident, $request:expr, $rows:ident) => {{
-        let (mut request, mut rows) = ($request, Vec::new());
-        loop {
-            let page = super::coordinator::fetch!($desk, $stub::$method, request)?;
-            rows.extend(page.$rows);
-            if page.next_page_token.is_empty() {
-                break rows;
-            }
-            request.page_token = page.next_page_token;
-        }
+        let mut request = $request;
+        stockmesh_service::all_pages!($rows, |page_token| {
+            request.page_token = page_token;
+            super::coordinator::fetch!($desk, $stub::$method, request)?
+        })
     }};
 }
 

@@ -19,6 +19,7 @@ use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationSer
 use stockmesh_proto::coordinator::v1::{
     ListReservationsRequest, ListUnreleasedUnitsRequest, Reservation, ReservationState, UnreleasedUnits,
 };
+use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, ItemId, Quantity, Reject, StockKey};
 
@@ -70,20 +71,14 @@ pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
 }
 
 async fn unreleased(desk: &Desk) -> Result<Vec<UnreleasedUnits>, Cause> {
-    let (mut units, mut page_token) = (Vec::new(), String::new());
-    loop {
+    Ok(all_pages!(units, |page_token| {
         let request = &ListUnreleasedUnitsRequest { page_size: PAGE, page_token };
         let ask = |channel| async move {
             let mut client = OrderHoldServiceClient::new(channel).max_decoding_message_size(MAX_ANSWER_BYTES);
             client.list_unreleased_units(request.clone()).await
         };
-        let page = desk.coordinator.call(ask).await?;
-        units.extend(page.units);
-        if page.next_page_token.is_empty() {
-            return Ok(units);
-        }
-        page_token = page.next_page_token;
-    }
+        desk.coordinator.call(ask).await?
+    }))
 }
 
 /// Adds the units that a site was promised to ship and has not accepted, beyond its unreleased ones. Returns the number of orders read.

@@ -12,6 +12,7 @@ use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceCl
 use stockmesh_proto::finance::v1::{
     CheckCreditRequest, CheckCreditResponse, CustomerBalance, GetCustomerDetailsRequest,
 };
+use stockmesh_service::all_pages;
 use stockmesh_types::Reject;
 
 use super::texts as say;
@@ -23,16 +24,10 @@ pub const CHECK: &str = "stockmesh.finance.v1.ReceivableService/CheckCredit";
 
 /// All sites, with their places and legal entities.
 pub async fn nodes(client: &ServiceClient) -> Result<Vec<Node>, Reject> {
-    let (mut nodes, mut page_token) = (Vec::new(), String::new());
-    loop {
+    Ok(all_pages!(nodes, |page_token| {
         let message = ListNodesRequest { page_size: 1_000, page_token };
-        let page = soon(ask!(client, coordinator, NetworkServiceClient::list_nodes, message)).await?;
-        nodes.extend(page.nodes);
-        if page.next_page_token.is_empty() {
-            return Ok(nodes);
-        }
-        page_token = page.next_page_token;
-    }
+        soon(ask!(client, coordinator, NetworkServiceClient::list_nodes, message)).await?
+    }))
 }
 
 pub async fn check(client: &ServiceClient, message: CheckCreditRequest) -> Result<CheckCreditResponse, Reject> {
