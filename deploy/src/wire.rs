@@ -9,7 +9,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::time_zones;
-use stockmesh_types::{Country, Currency, NodeId, Reason, Reject};
+use stockmesh_types::{Country, Currency, NodeId, Reason, Reject, invalid};
 
 use crate::business::{
     Address, Approvals, Business, Company, Mail, MailApp, Placement, Provider, SIMULATED, Site, SiteKind,
@@ -24,10 +24,6 @@ const MAX_TEXT: usize = 100;
 const MAX_SECRET: usize = 1_000;
 const MAX_LINES: usize = 3;
 const MAX_THRESHOLD_MINOR: i64 = 1_000_000_000_000;
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 fn text(field: &str, entered: &str, max: usize) -> Result<String, Reject> {
     let text = entered.trim();

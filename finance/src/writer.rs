@@ -22,7 +22,7 @@ use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;
 use stockmesh_finance_core::settings::ItemTaxRates;
 use stockmesh_finance_core::{Books, Fault, PostError, Settings, Source};
-use stockmesh_proto::entry::{ChainError, Head};
+use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_service::clock::now_ms;
@@ -547,7 +547,7 @@ impl State {
             let body = match next.accept(&feed, entry) {
                 Ok(Some(body)) => body,
                 Ok(None) => continue,
-                Err(error) => return Ok(Err(refusal(&error))),
+                Err(error) => return Ok(Err(error.into())),
             };
             let source = Source { feed: feed.clone(), seq: entry.seq };
             match self.books.post(&source, &entry.body, &body, batch.arrived_time_ms) {
@@ -582,13 +582,4 @@ fn turn_away(request: Request, reject: &Reject) -> Option<Request> {
         other => return Some(other),
     }
     None
-}
-
-fn refusal(error: &ChainError) -> Reject {
-    let reason = match error {
-        ChainError::Gap { .. } => Reason::FeedGap,
-        ChainError::Forked { .. } => Reason::FeedForked,
-        ChainError::Undecodable { .. } => Reason::UnknownFact,
-    };
-    Reject::new(reason, error.to_string())
 }

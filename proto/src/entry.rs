@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message;
-use stockmesh_types::{ChainHash, FeedId, chain_hash};
+use stockmesh_types::{ChainHash, FeedId, Reason, Reject, chain_hash};
 
 use crate::feed::v1::{EntryBody, FeedEntry, FeedPosition, FeedRef};
 
@@ -37,6 +37,17 @@ pub enum ChainError {
         /// Decoder's message.
         error: String,
     },
+}
+
+impl From<ChainError> for Reject {
+    fn from(error: ChainError) -> Self {
+        let reason = match error {
+            ChainError::Gap { .. } => Reason::FeedGap,
+            ChainError::Forked { .. } => Reason::FeedForked,
+            ChainError::Undecodable { .. } => Reason::UnknownFact,
+        };
+        Self::new(reason, error.to_string())
+    }
 }
 
 /// A position in a chain: the last sequence number, and the hash up to that entry.

@@ -15,7 +15,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::{known_reason, to_status};
 use stockmesh_service::{Caller, Security};
-use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
+use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject, invalid};
 use tonic::{Request, Response, Status};
 
 use super::channel::authority;
@@ -38,10 +38,6 @@ struct Handlers {
 
 pub(crate) fn service(hub: Arc<Hub>, security: Security) -> LauncherMachineServiceServer {
     LauncherMachineServiceServer::new(Handlers { hub, security })
-}
-
-fn invalid(field: &str, message: &str) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
 }
 
 fn code_of(invitation: &Invitation) -> JoinCode {

@@ -4,7 +4,7 @@
 
 use stockmesh_desk_core::usual_rates;
 use stockmesh_office_proto::v1::BusinessEntity;
-use stockmesh_types::{Currency, Reason, Reject};
+use stockmesh_types::{Currency, Reason, Reject, invalid};
 
 use crate::business::{Business, Entity, Site, SiteKind};
 use crate::wire;
@@ -12,10 +12,6 @@ use crate::wire;
 const MAX_ENTITIES: usize = 50;
 /// Leaves room for a number within the 32 characters of a legal entity.
 const MAX_ID: usize = 28;
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 /// The currency that a country's shops take; `None`: not known here.
 fn currency_of(country: &str) -> Option<&'static str> {

@@ -17,13 +17,9 @@ use serde_json::Value;
 use stockmesh_office_proto::v1::{BusinessMail, UpdateBusinessRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Reason, Reject, invalid};
 
 use super::{change, texts as say};
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 /// Builds settings with the defaults of a file.
 fn settings<T: DeserializeOwned>(value: Value, field: &str) -> Result<T, Reject> {

@@ -4,7 +4,7 @@
 
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_proto::desk::v1 as wire;
-use stockmesh_types::{BusinessDate, Currency, ItemId, MAX_QUANTITY, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, ItemId, MAX_QUANTITY, Reject, invalid};
 
 use crate::scope::Scope;
 
@@ -66,10 +66,6 @@ pub struct Price {
     pub tax_ppm: Option<u32>,
 }
 
-pub(crate) fn wrong(field: &str, message: String) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
-
 pub(crate) fn day(text: &str, field: &str) -> Result<Option<BusinessDate>, Reject> {
     if text.is_empty() {
         return Ok(None);
@@ -87,11 +83,11 @@ pub fn check_channel(channel: &str) -> Result<(), Reject> {
         return Ok(());
     }
     let shown: String = channel.chars().take(40).collect();
-    Err(wrong("channel", format!("channel {shown:?} is not of 1 to {MAX_CHANNEL} characters of a-z 0-9 -")))
+    Err(invalid("channel", format!("channel {shown:?} is not of 1 to {MAX_CHANNEL} characters of a-z 0-9 -")))
 }
 
 fn steps(steps: &[wire::PriceStep]) -> Result<Vec<Step>, Reject> {
-    let refuse = |message: String| Err(wrong("steps", message));
+    let refuse = |message: String| Err(invalid("steps", message));
     let read: Vec<Step> = steps
         .iter()
         .map(|wire::PriceStep { from_quantity, each_minor }| Step {
@@ -128,7 +124,7 @@ impl Price {
     pub fn read(price: &wire::Price, today: BusinessDate) -> Result<Self, Reject> {
         let read = Self::read_terms(price, today)?;
         if let Some(ppm) = price.tax_ppm.filter(|ppm| *ppm > WHOLE_PPM) {
-            return Err(wrong("tax_ppm", format!("a tax of {ppm} ppm is above 100 %")));
+            return Err(invalid("tax_ppm", format!("a tax of {ppm} ppm is above 100 %")));
         }
         Ok(Self { steps: steps(&price.steps)?, ..read })
     }
@@ -146,7 +142,7 @@ impl Price {
         let from = day(from_date, "from_date")?.unwrap_or(today);
         let until = day(until_date, "until_date")?;
         if let Some(until) = until.filter(|until| *until < from) {
-            return Err(wrong("until_date", format!("the last day {until} is before the first, {from}")));
+            return Err(invalid("until_date", format!("the last day {until} is before the first, {from}")));
         }
         Ok(Self {
             item: item.clone(),

@@ -45,7 +45,7 @@ pub use person::{is_person, is_second_person, same_person};
 pub use pickup_code::pickup_code_hash;
 pub use principal::{Principal, PrincipalKind};
 pub use quantity::{MAX_QUANTITY, Quantity};
-pub use reject::{Reason, Reject, RejectKind};
+pub use reject::{Reason, Reject, RejectKind, invalid};
 pub use role::{Role, RoleGrant};
 pub use split::{Charge, ChargedTax};
 pub use stock_key::{Grade, StockKey};

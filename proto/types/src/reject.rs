@@ -508,6 +508,11 @@ impl Reject {
     }
 }
 
+/// Refuses the value of a field.
+pub fn invalid(field: &str, message: impl Into<String>) -> Reject {
+    Reject::new(Reason::InvalidValue, message).field(field)
+}
+
 impl fmt::Display for Reject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} [{}]", self.message, self.reason.code())?;

@@ -14,7 +14,7 @@ use stockmesh_office_proto::v1::{ChangePricesByRuleRequest, ChangePricesByRuleRe
 use stockmesh_pricing::{Market, Price, PriceList};
 use stockmesh_proto::convert::{required, short_text};
 use stockmesh_proto::desk::v1::{self as wire, ChangePricesRequest, PriceChange};
-use stockmesh_types::{BusinessDate, Reason, Reject, RequestId};
+use stockmesh_types::{BusinessDate, Reason, Reject, RequestId, invalid};
 
 use super::change::{self, SHOWN};
 use super::{tables, texts as say, today};
@@ -32,10 +32,6 @@ struct Repriced {
     before: Price,
     after: Price,
     tax_class: String,
-}
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
 }
 
 /// The scope, currency and days of a rule's prices.

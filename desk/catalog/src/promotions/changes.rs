@@ -4,13 +4,13 @@ use kit::approvals::{self, Decision, Kind, Request, Rules};
 use kit::store::{Connection, Stop, audit, params};
 use kit::web::locale::Locale;
 use std::fmt::Display;
-use stockmesh_desk_core::promotions::{after, invalid, wrong_state};
+use stockmesh_desk_core::promotions::{after, wrong_state};
 use stockmesh_office_proto::v1::{
     AddDiscountCodesRequest, DecidePromotionRequest, PromotionAction as Action, PromotionPlan, PromotionRecord,
     PromotionState as State, SavePromotionRequest,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, Reason, Reject, is_person};
+use stockmesh_types::{Principal, Reason, Reject, invalid, is_person};
 
 use super::records::{self, StoredPromotion};
 use super::{DECIDE, FIGURES, codes, link};

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use kit::keys::random;
 use kit::store::{Connection, Stop, StoreError, audit, columns, from_row, params, to_json};
 use prost::Message as _;
-use stockmesh_desk_core::promotions::{check_codes, invalid, random_code, wrong_state};
+use stockmesh_desk_core::promotions::{check_codes, random_code, wrong_state};
 use stockmesh_office_proto::v1::{AddDiscountCodesRequest, PromotionState};
 use stockmesh_pricing::promotions::normal_code;
-use stockmesh_types::{Principal, Reason, Reject};
+use stockmesh_types::{Principal, Reason, Reject, invalid};
 
 use super::live::raise_version;
 use super::records;

@@ -7,7 +7,6 @@ use kit::approvals::{Kind, Request, Rules, loosening};
 use kit::store::{Connection, Stop, StoreError, audit, params};
 use kit::web::request::address;
 use kit::web::service_client::{refusal, soon};
-use stockmesh_desk_core::promotions::invalid;
 pub use stockmesh_desk_core::promotions::margin::UnitCost;
 use stockmesh_desk_core::purchases::limits::{convert, market_rate};
 use stockmesh_office_proto::v1::FieldChange;
@@ -16,7 +15,7 @@ use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::{KnownExchangeRate, ListExchangeRatesRequest, ListStockValuesRequest, StockValue};
 use stockmesh_service::all_pages;
-use stockmesh_types::{Principal, Reason, Reject, is_person};
+use stockmesh_types::{Principal, Reason, Reject, invalid, is_person};
 
 use crate::items;
 

@@ -11,7 +11,7 @@ use russh::keys::ssh_key::Fingerprint;
 use serde::Deserialize;
 use stockmesh_formats::x12::Address;
 use stockmesh_service::principal::{Caller, Credentials};
-use stockmesh_types::{Currency, NodeId, Principal, PrincipalKind, Reason, Reject, RoleGrant};
+use stockmesh_types::{Currency, NodeId, Principal, PrincipalKind, Reason, Reject, RoleGrant, invalid};
 
 /// Partners by name.
 pub type PartnerSettings = BTreeMap<String, Settings>;
@@ -199,18 +199,14 @@ fn ssh() -> u16 {
     22
 }
 
-fn wrong(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
-
 impl Warehouse {
     fn check(&self) -> Result<(), Reject> {
         NodeId::new(&self.node).map_err(|reject| reject.field("node"))?;
         if self.address.is_empty() {
-            return Err(wrong("address", "name the address of the node's process, like 127.0.0.1:7201"));
+            return Err(invalid("address", "name the address of the node's process, like 127.0.0.1:7201"));
         }
-        self.us().map_err(|why| wrong("us", why))?;
-        self.them().map_err(|why| wrong("them", why))?;
+        self.us().map_err(|why| invalid("us", why))?;
+        self.them().map_err(|why| invalid("them", why))?;
         Ok(())
     }
 
@@ -229,13 +225,13 @@ impl Sftp {
     fn check(&self) -> Result<(), Reject> {
         for (field, text) in [("host", &self.host), ("user", &self.user)] {
             if text.trim().is_empty() {
-                return Err(wrong(field, "it is empty"));
+                return Err(invalid(field, "it is empty"));
             }
         }
-        self.fingerprints().map_err(|why| wrong("host_keys", why))?;
+        self.fingerprints().map_err(|why| invalid("host_keys", why))?;
         match (&self.key, &self.password) {
-            (Some(_), Some(_)) => Err(wrong("password", "name a key or a password, not both")),
-            (None, None) => Err(wrong("key", "name the file of a private key, or of a password")),
+            (Some(_), Some(_)) => Err(invalid("password", "name a key or a password, not both")),
+            (None, None) => Err(invalid("key", "name the file of a private key, or of a password")),
             _ => Ok(()),
         }
     }
@@ -256,32 +252,35 @@ impl Sftp {
 impl Settings {
     fn check(&self) -> Result<(), Reject> {
         if self.folder.trim().is_empty() {
-            return Err(wrong("folder", "name the folder that they bring files to"));
+            return Err(invalid("folder", "name the folder that they bring files to"));
         }
         if self.out.as_ref().is_some_and(|out| out.trim_end_matches('/') == self.folder.trim_end_matches('/')) {
-            return Err(wrong("out", "files to them need another folder than files from them"));
+            return Err(invalid("out", "files to them need another folder than files from them"));
         }
         if self.supplier.is_some() != self.purchase_orders.is_some() {
-            return Err(wrong("supplier", "name both the supplier and the format of its purchase_orders, or neither"));
+            return Err(invalid(
+                "supplier",
+                "name both the supplier and the format of its purchase_orders, or neither",
+            ));
         }
         if self.purchase_orders.is_some() && self.out.is_none() {
-            return Err(wrong("out", "a supplier gets purchase orders: name the folder for them"));
+            return Err(invalid("out", "a supplier gets purchase orders: name the folder for them"));
         }
         if let Some(OrderFormat::X12 { us, them, .. }) = &self.purchase_orders {
-            Address::parse(us).map_err(|why| wrong("purchase_orders.us", why))?;
-            Address::parse(them).map_err(|why| wrong("purchase_orders.them", why))?;
+            Address::parse(us).map_err(|why| invalid("purchase_orders.us", why))?;
+            Address::parse(them).map_err(|why| invalid("purchase_orders.them", why))?;
         }
         if self.kinds.is_empty() && self.purchase_orders.is_none() {
-            return Err(wrong(
+            return Err(invalid(
                 "kinds",
                 "say what they may bring: orders, payouts, statements, invoices, shipments, receipts, stock",
             ));
         }
         if !(1..=MAX_EVERY).contains(&self.every_seconds) {
-            return Err(wrong("every_seconds", format!("{} is not within 1 and {MAX_EVERY}", self.every_seconds)));
+            return Err(invalid("every_seconds", format!("{} is not within 1 and {MAX_EVERY}", self.every_seconds)));
         }
         if let Some(role) = self.roles.iter().find(|role| RoleGrant::parse(role).is_none()) {
-            return Err(wrong("roles", format!("{role:?} is no role: write it like associate@dc-1")));
+            return Err(invalid("roles", format!("{role:?} is no role: write it like associate@dc-1")));
         }
         if let Some(dates) = &self.dates {
             let invalid = |why| Reject::new(Reason::InvalidValue, why).field("dates");
@@ -300,13 +299,13 @@ impl Settings {
             Some(warehouse) => {
                 warehouse.check().map_err(|reject| reject.within("warehouse"))?;
                 if self.out.is_none() {
-                    return Err(wrong("out", "a warehouse gets shipping orders: name the folder for them"));
+                    return Err(invalid("out", "a warehouse gets shipping orders: name the folder for them"));
                 }
             }
             None => {
                 if let Some(kind) = self.kinds.iter().find(|kind| kind.is_of_warehouse()) {
                     let message = format!("{} come from a warehouse: describe it under [warehouse]", kind.word());
-                    return Err(wrong("kinds", message));
+                    return Err(invalid("kinds", message));
                 }
             }
         }
@@ -341,13 +340,13 @@ pub fn check(partners: &PartnerSettings) -> Result<(), Reject> {
             NodeId::new(id).map_err(|reject| within(reject.field("principal")))?;
         }
         if settings.supplier.as_ref().is_some_and(|supplier| !suppliers.insert(supplier)) {
-            return Err(within(wrong("supplier", "another partner gets this supplier's orders")));
+            return Err(within(invalid("supplier", "another partner gets this supplier's orders")));
         }
         if let Some(warehouse) = &settings.warehouse
             && !nodes.insert(&warehouse.node)
         {
             let message = format!("another partner has node {}: one stands for each warehouse", warehouse.node);
-            return Err(within(wrong("warehouse.node", message)));
+            return Err(within(invalid("warehouse.node", message)));
         }
     }
     Ok(())

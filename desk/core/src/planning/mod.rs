@@ -11,7 +11,7 @@ use std::ops::{Range, RangeInclusive};
 use stockmesh_forecast::{HORIZON_DAYS, Series};
 use stockmesh_office_proto::v1::{ForecastOverride, PlanRule, PlanSettings, StockingMethod};
 use stockmesh_replenishment::{Rule, Segment};
-use stockmesh_types::{BusinessDate, Currency, MAX_QUANTITY, Quantity, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, MAX_QUANTITY, Quantity, Reason, Reject, invalid};
 
 use crate::demand::estimated_units;
 
@@ -21,11 +21,6 @@ const MAX_TRANSFER_DAYS: i64 = 60;
 const MAX_MINOR: i64 = 1_000_000_000_000_000;
 /// Rows in one request.
 const MAX_ROWS: usize = 1_000;
-
-/// A refusal of a field's value.
-pub fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message.into()).field(field)
-}
 
 /// Refuses a number outside its range.
 pub fn check_range(field: &str, value: impl Into<i64>, range: RangeInclusive<i64>) -> Result<(), Reject> {

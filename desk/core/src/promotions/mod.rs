@@ -13,7 +13,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_pricing::promotions::{Rule, normal_code};
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_proto::desk::v1::Promotion;
-use stockmesh_types::{BusinessDate, MAX_QUANTITY, OrderId, Reason, Reject, RequestId};
+use stockmesh_types::{BusinessDate, MAX_QUANTITY, OrderId, Reason, Reject, RequestId, invalid};
 
 /// Random codes in one request.
 pub const MAX_BATCH: u32 = 100_000;
@@ -21,11 +21,6 @@ pub const MAX_BATCH: u32 = 100_000;
 pub const MAX_UPLIFT_PERCENT: i64 = 2_000;
 /// Letters and digits without 0, 1, I and O, which people confuse.
 const ALPHABET: &[u8; 32] = b"23456789ABCDEFGHJKLMNPQRSTUVWXYZ";
-
-/// Refuses the value of a field.
-pub fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 /// Checks a plan, and compiles its rule.
 pub fn check_plan(plan: &PromotionPlan) -> Result<Rule, Reject> {

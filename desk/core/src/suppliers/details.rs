@@ -6,9 +6,9 @@ use stockmesh_office_proto::v1::{FieldChange, Supplier, SupplierClosure, Supplie
 use stockmesh_proto::convert::short_text;
 use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
 use stockmesh_types::time::SHORT_WEEKDAYS;
-use stockmesh_types::{Country, Currency, Money, Reason, Reject};
+use stockmesh_types::{Country, Currency, Money, Reason, Reject, invalid};
 
-use super::{check_amount, check_count, check_number, date, invalid, name_key, vat_number};
+use super::{check_amount, check_count, check_number, date, name_key, vat_number};
 use crate::customers;
 
 /// Longest name, in characters.

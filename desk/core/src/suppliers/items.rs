@@ -2,9 +2,9 @@
 
 use stockmesh_office_proto::v1::{SupplierItem, SupplierPrice};
 use stockmesh_proto::convert::short_text;
-use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject};
+use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject, invalid};
 
-use super::{MAX_DAYS, check_amount, check_count, check_number, date, invalid};
+use super::{MAX_DAYS, check_amount, check_count, check_number, date};
 
 /// Largest pack, in base units.
 pub const MAX_PACK_UNITS: i64 = 1_000_000;

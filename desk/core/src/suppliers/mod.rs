@@ -21,14 +21,10 @@ pub use names::{are_similar, id_from, name_key};
 pub use terms::{calendar, due_date, lead_time_days, prices, weekday_bits};
 pub use vat::{has_check_digits, vat_number};
 
-use stockmesh_types::{BusinessDate, Reason, Reject};
+use stockmesh_types::{BusinessDate, Reason, Reject, invalid};
 
 /// Largest price and minimum order, minor units.
 const MAX_MINOR: i64 = 1_000_000_000_000;
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 fn date(text: &str, field: &str) -> Result<BusinessDate, Reject> {
     BusinessDate::parse(text).map_err(|reject| reject.field(field))

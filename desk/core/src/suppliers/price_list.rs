@@ -7,9 +7,9 @@ use stockmesh_office_proto::v1::{SupplierItem, SupplierPrice};
 use stockmesh_sheets::fields::CURRENCY;
 use stockmesh_sheets::products::BuyingTerms;
 use stockmesh_tables::{Field, Qualifier, Row, typed};
-use stockmesh_types::{BusinessDate, Currency, Reject};
+use stockmesh_types::{BusinessDate, Currency, Reject, invalid};
 
-use super::{checked_item, invalid, prices, with_new_prices};
+use super::{checked_item, prices, with_new_prices};
 
 /// Headings that tell a supplier's price list from a list of selling prices.
 pub const TELLING_HEADINGS: &str =

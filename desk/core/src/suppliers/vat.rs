@@ -1,8 +1,6 @@
 //! The form and the check digits of VAT numbers. No tax office is asked whether a number is registered.
 
-use stockmesh_types::Reject;
-
-use super::invalid;
+use stockmesh_types::{Reject, invalid};
 
 /// A country's numbers.
 struct Scheme {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_proto::entry::{ChainError, Head};
+use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
@@ -75,7 +75,7 @@ pub fn take_entries(
     let mut last_id: i64 = connection.one("SELECT coalesce(max(id), 0) FROM fact", params![])?;
     let mut run = Vec::new();
     for entry in entries {
-        let Some(body) = head.accept(feed, entry).map_err(|error| refusal(&error))? else { continue };
+        let Some(body) = head.accept(feed, entry).map_err(Reject::from)? else { continue };
         let fact = body.fact.as_ref().ok_or_else(|| unknown_fact(feed, entry))?;
         if head.seq == before.seq + 1 {
             backfill::note_live_entry(connection, feed, &body)?;
@@ -242,13 +242,4 @@ pub fn facts_after(
 pub(super) fn unknown_fact(feed: &FeedId, entry: &FeedEntry) -> Reject {
     let message = format!("entry {} of {feed} holds a fact that this release does not know", entry.seq);
     Reject::new(Reason::UnknownFact, message)
-}
-
-pub(super) fn refusal(error: &ChainError) -> Reject {
-    let reason = match error {
-        ChainError::Gap { .. } => Reason::FeedGap,
-        ChainError::Forked { .. } => Reason::FeedForked,
-        ChainError::Undecodable { .. } => Reason::UnknownFact,
-    };
-    Reject::new(reason, error.to_string())
 }

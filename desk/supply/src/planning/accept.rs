@@ -8,13 +8,13 @@ use kit::store::{Connection, Stop, StoreError, audit, columns, params};
 use kit::web::service_client::ServiceClient;
 use prost::Message;
 use ring::digest::{SHA256, digest};
-use stockmesh_desk_core::planning::{check_keys, check_range, invalid};
+use stockmesh_desk_core::planning::{check_keys, check_range};
 use stockmesh_office_proto::v1::{
     AcceptProposalsRequest, AcceptProposalsResponse, DismissProposalsRequest, DismissProposalsResponse, ProposalChoice,
     ProposalKind, PurchaseDraft, PurchaseLineEntry, SkippedProposal,
 };
 use stockmesh_replenishment::{Proposal, Source};
-use stockmesh_types::{MAX_QUANTITY, Principal, PrincipalKind, Quantity, Reason, Reject, RequestId};
+use stockmesh_types::{MAX_QUANTITY, Principal, PrincipalKind, Quantity, Reason, Reject, RequestId, invalid};
 
 use super::context::PlanContext;
 use super::results::{ProposalRow, StoredProposal, source_of};

@@ -6,7 +6,7 @@ use kit::Desk;
 use kit::store::{Connection, Stop, StoreError, audit, from_row, params};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::demand::{HISTORY_DAYS, units_of};
-use stockmesh_desk_core::planning::{check_override, day_of, invalid, scored};
+use stockmesh_desk_core::planning::{check_override, day_of, scored};
 use stockmesh_forecast::{Forecast, Series};
 use stockmesh_office_proto::v1::{
     DecideLargeOrderRequest, DecideLargeOrderResponse, DemandWeek, ForecastOverride, ForecastWeek, GetItemPlanRequest,
@@ -14,7 +14,7 @@ use stockmesh_office_proto::v1::{
     RemoveForecastOverrideResponse,
 };
 use stockmesh_replenishment::project;
-use stockmesh_types::{ItemId, NodeId, Reason, Reject};
+use stockmesh_types::{ItemId, NodeId, Reason, Reject, invalid};
 
 use super::context::PlanContext;
 use super::item::ItemInput;

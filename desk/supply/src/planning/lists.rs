@@ -9,7 +9,6 @@ use kit::store::{Connection, Row, StoreError, from_row, params};
 use kit::web::Selection;
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
-use stockmesh_desk_core::planning::invalid;
 use stockmesh_office_proto::v1::{
     ListPlanRisksRequest, ListPlanRisksResponse, ListProposalGroupsRequest, ListProposalGroupsResponse,
     ListProposalsRequest, ListProposalsResponse, PlanRisk, Proposal, ProposalGroup, ProposalKind,
@@ -17,7 +16,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_proto::common::v1::Money;
 use stockmesh_replenishment::{Action, Note, Risk, RiskKind, Source, Wording};
 use stockmesh_service::page::page_size;
-use stockmesh_types::{BusinessDate, ExceptionCode, ItemId, NodeId, Reject};
+use stockmesh_types::{BusinessDate, ExceptionCode, ItemId, NodeId, Reject, invalid};
 
 use super::results::{ProposalRow, source_of};
 use super::{READ, authorise, rules};

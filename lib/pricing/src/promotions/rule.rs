@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, OfferOutcome, Promotion, PromotionKind as Kind};
-use stockmesh_types::{BusinessDate, Currency, MAX_QUANTITY, Reject};
+use stockmesh_types::{BusinessDate, Currency, MAX_QUANTITY, Reject, invalid};
 
 use super::Basket;
-use crate::price::{WHOLE_PPM, check_channel, day, wrong};
+use crate::price::{WHOLE_PPM, check_channel, day};
 use crate::scope::Scope;
 
 const MAX_NAME: usize = 80;
@@ -105,7 +105,7 @@ pub struct Rule {
 }
 
 fn require(holds: bool, field: &str, message: &str) -> Result<(), Reject> {
-    if holds { Ok(()) } else { Err(wrong(field, message.to_owned())) }
+    if holds { Ok(()) } else { Err(invalid(field, message.to_owned())) }
 }
 
 fn check_ranges(terms: &Promotion) -> Result<(), Reject> {
@@ -129,7 +129,7 @@ fn check_ranges(terms: &Promotion) -> Result<(), Reject> {
     thresholds.extend(terms.tiers.iter().map(|tier| ("tiers", tier.threshold)));
     for (values, most) in [(&amounts, MAX_AMOUNT_MINOR), (&quantities, MAX_QUANTITY)] {
         if let Some((field, value)) = values.iter().find(|(_, value)| !(0..=most).contains(value)) {
-            return Err(wrong(field, format!("{value} is not between 0 and {most}")));
+            return Err(invalid(field, format!("{value} is not between 0 and {most}")));
         }
     }
     let has_amounts = amounts.iter().any(|(_, minor)| *minor > 0);

@@ -3,11 +3,11 @@
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Editor, Entries, Field, Head, Hit, Icon, MAX_HITS, Reply, Table, card, card_with};
 use maud::{Html, html};
-use stockmesh_desk_core::promotions::{invalid, stays_within, wrong_state};
+use stockmesh_desk_core::promotions::{stays_within, wrong_state};
 use stockmesh_office_proto::v1::{PromotionPlan, PromotionRecord, PromotionState as State, SavePromotionRequest};
 use stockmesh_pricing::promotions::Rule;
 use stockmesh_proto::desk::v1::Promotion;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reject, invalid};
 
 use super::description::{self, Names};
 use super::form_fields::{self, *};

@@ -7,11 +7,11 @@ use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field};
 use maud::{Html, html};
-use stockmesh_desk_core::promotions::{MAX_UPLIFT_PERCENT, invalid};
+use stockmesh_desk_core::promotions::MAX_UPLIFT_PERCENT;
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind, PromotionTier};
 use stockmesh_types::time::{WEEKDAYS, clock};
-use stockmesh_types::{MAX_QUANTITY, Reject};
+use stockmesh_types::{MAX_QUANTITY, Reject, invalid};
 
 use super::description::{WHOLE_PPM, plain_percent};
 use crate::prices;

@@ -7,7 +7,7 @@ use kit::store::{Connection, Row};
 use kit::web::locale::percent;
 use kit::web::service_client::ServiceClient;
 use kit::web::{Batch, Selection, country_name};
-use stockmesh_desk_core::promotions::{check_plan, days_of, invalid, stays_within, wrong_state};
+use stockmesh_desk_core::promotions::{check_plan, days_of, stays_within, wrong_state};
 use stockmesh_office_proto::v1::{
     self as wire, DiscountCode, FieldChange, PromotionAction, PromotionRecord, PromotionState as State,
 };
@@ -16,7 +16,7 @@ use stockmesh_pricing::scope::check_group;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_service::page::page_size;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reject, RequestId};
+use stockmesh_types::{Reject, RequestId, invalid};
 
 use super::{margins, targets, watch};
 use crate::items::catalog;

@@ -8,12 +8,11 @@ use kit::Desk;
 use kit::store::{Connection, Row, StoreError, from_row, params};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::planning::day_of;
-use stockmesh_desk_core::promotions::invalid;
 use stockmesh_office_proto::v1::{
     GetPromotionResultsRequest, GetPromotionResultsResponse, ListShopDiscountsRequest, ListShopDiscountsResponse,
     PromotionFigures,
 };
-use stockmesh_types::{BusinessDate, LogTime, Reject};
+use stockmesh_types::{BusinessDate, LogTime, Reject, invalid};
 
 use super::{manage, uplift};
 use crate::promotions::{UnitCost, unit_costs};

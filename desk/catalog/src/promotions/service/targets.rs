@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kit::store::{Connection, Stop, StoreError, from_row, params};
-use stockmesh_desk_core::promotions::invalid;
 use stockmesh_pricing::promotions::Rule;
 use stockmesh_proto::desk::v1::Promotion;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Reason, Reject, invalid};
 
 use crate::promotions::categories_of;
 

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::planning::day_of;
-use stockmesh_desk_core::promotions::invalid;
 use stockmesh_office_proto::v1::{GetPromotionTrialRequest, GetPromotionTrialResponse};
 use stockmesh_pricing::promotions::{Allowance, Basket, Line, Promotions, unknown_code};
 use stockmesh_pricing::{Market, Scope, Wanted, price_basket};
-use stockmesh_types::{BusinessDate, Currency, Reject};
+use stockmesh_types::{BusinessDate, Currency, Reject, invalid};
 
 use super::targets;
 use crate::prices;

@@ -10,9 +10,8 @@ use kit::restore_log;
 use kit::store::{Connection, Stop, StoreError, audit};
 use kit::web::service_client::ServiceClient;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject, is_person};
+use stockmesh_types::{Reason, Reject, invalid, is_person};
 
-use super::invalid;
 use crate::partners::stored::{self, Access, Account, Details, Phase, Status};
 use crate::partners::{Partner, folder, silent, tables};
 use crate::shops::site_client::Site;

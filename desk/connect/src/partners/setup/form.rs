@@ -7,10 +7,10 @@ use kit::web::{Editor, Field, Head, Reply, Tone, card, notice};
 use maud::html;
 use stockmesh_formats::x12::Address;
 use stockmesh_proto::common::v1::NodeKind;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reject, invalid};
 
 use super::actions::{self, ACCESSES, FORMATS};
-use super::{CHANGE, FORM, address_of, invalid};
+use super::{CHANGE, FORM, address_of};
 use crate::partners::stored::{Access, Account, Details, Phase, SetupConfig, slug};
 
 const REVISION: Field = Field::hidden("revision");

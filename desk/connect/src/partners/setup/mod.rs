@@ -20,7 +20,6 @@ use kit::web::menu;
 use kit::web::request::{Visitor, address};
 use kit::{Capability, Desk};
 use maud::{Html, html};
-use stockmesh_types::{Reason, Reject};
 
 use super::stored::SetupConfig;
 
@@ -31,10 +30,6 @@ const PARTNER: &str = "/settings/connections/partner";
 const FORM: &str = "/settings/connections/partner/settings";
 
 pub struct PartnerSetup;
-
-fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message).field(field)
-}
 
 /// The page of a stored partner.
 pub fn address_of(name: &str) -> String {

@@ -11,7 +11,7 @@ use stockmesh_desk_core::set_aside::Rule;
 use stockmesh_desk_core::shop_setup::{SUFFIX, domain, site_address};
 use stockmesh_office_proto::v1::{ShopifyLocation, ShopifySetAside, ShopifySettings};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{HOUR_MS, Principal, Reason, Reject, Role};
+use stockmesh_types::{HOUR_MS, Principal, Reason, Reject, Role, invalid};
 
 use super::{amazon, check, maintenance, webhooks};
 use crate::shops::port::shopify::number;
@@ -38,10 +38,6 @@ pub enum Command {
     Replace(Box<Account>),
     Disconnect,
     CloseDataRequest(String),
-}
-
-pub fn invalid(field: &str, message: impl Into<String>) -> Reject {
-    Reject::new(Reason::InvalidValue, message.into()).field(field)
 }
 
 pub fn find(connection: &Connection, name: &str) -> Result<Account, Stop> {

@@ -14,9 +14,9 @@ use maud::{Html, html};
 use stockmesh_office_proto::v1::{MarketplaceSettings, OfferMatch, ShopifyLocation, ShopifySettings, ShopifyShop};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
+use stockmesh_types::{BusinessDate, LogTime, Reason, Reject, invalid};
 
-use super::actions::{invalid, is_controller};
+use super::actions::is_controller;
 use super::forms::field_name;
 use crate::shops::marketplace::BUYER_DAYS;
 use crate::shops::port::amazon::{self, REGIONS, expiry_warning};

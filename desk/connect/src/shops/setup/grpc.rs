@@ -5,6 +5,7 @@ use kit::web::Selection;
 use stockmesh_office_proto::v1 as api;
 use stockmesh_office_proto::v1::shopify_service_server::ShopifyService;
 use stockmesh_service::page::page_size;
+use stockmesh_types::invalid;
 use tonic::{Request, Status};
 
 use super::actions::{self, Command};
@@ -56,8 +57,7 @@ impl ShopifyService for Handlers {
             refresh_token,
             secret_expiry_date,
         } = request.into_inner();
-        let unknown =
-            || refused(actions::invalid("platform", "the platforms are shopify, woocommerce, medusa and amazon"));
+        let unknown = || refused(invalid("platform", "the platforms are shopify, woocommerce, medusa and amazon"));
         let platform = Kind::from_word(&platform).ok_or_else(unknown)?;
         let address =
             if platform == Kind::Amazon { amazon::address(&region, &seller_id).map_err(refused)? } else { address };

@@ -16,9 +16,9 @@ use kit::web::{
 use maud::{Html, html};
 use stockmesh_office_proto::v1::{ShopifyProduct, ShopifyShop};
 use stockmesh_proto::desk::v1::Shop;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reject, invalid};
 
-use super::actions::{self, Command, invalid};
+use super::actions::{self, Command};
 use super::credentials::CONNECT;
 use super::forms::SETTINGS;
 use super::{CHANGE, SHOW, amazon, check, products};

@@ -10,9 +10,9 @@ use kit::store::{Connection, Row, Stop, StoreError, columns, params};
 use kit::web::{Batch, Selection};
 use stockmesh_office_proto::v1::{ShopifyProduct, ShopifyViewCount};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reject, invalid};
 
-use super::actions::{self, invalid};
+use super::actions::{self};
 use super::maintenance::cause;
 use crate::channels;
 use crate::shops::matches::{self, Variant};

@@ -34,7 +34,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 
-use super::facts::{refusal, unknown_fact};
+use super::facts::unknown_fact;
 use super::{Arrived, Connection, Stop, StoreError, columns, cursors, facts_after, from_row, params};
 use crate::Capability;
 
@@ -282,7 +282,7 @@ pub(crate) fn apply_page(
         head = Head { seq: first.seq, hash: ChainHash::from_bytes(&first.hash).unwrap_or(ChainHash::START) };
     }
     for entry in entries.iter().take_while(|entry| entry.seq <= *until) {
-        let Some(body) = head.accept(feed, entry).map_err(|error| refusal(&error))? else { continue };
+        let Some(body) = head.accept(feed, entry).map_err(Reject::from)? else { continue };
         let fact = body.fact.as_ref().ok_or_else(|| unknown_fact(feed, entry))?;
         if capability.uses(participant, fact) {
             apply_once(connection, capability, &Arrived { id: 0, participant, body: &body, fact })?;
