@@ -15,6 +15,7 @@ use stockmesh_finance_core::records::{Bill, BillKind, BillLine, Buyer, Party, Pr
 use stockmesh_finance_core::taxes::exempt_minor;
 use stockmesh_proto::bills::subject;
 use stockmesh_service::text::blanked;
+use stockmesh_types::money::rate_percent;
 use stockmesh_types::{BusinessDate, country_code};
 
 /// Reason why a document can't be an electronic invoice.
@@ -199,7 +200,7 @@ impl Xml {
 }
 
 fn percent(rate_ppm: u32) -> String {
-    Decimal::new(i64::from(rate_ppm), 4).normalize().to_string()
+    rate_percent(rate_ppm).to_string()
 }
 
 /// Writes a customer's invoice or credit note. `buyer` holds the details on the document, completed with later details. Items

@@ -2,6 +2,8 @@
 //!
 //! Must not know: services.
 
+use stockmesh_types::check_digit::gs1_check_digit;
+
 use super::pictures::{self, Outline};
 
 /// A product, sold in each of its colours and sizes.
@@ -127,9 +129,7 @@ impl Item {
 /// An EAN-13 with the prefix 952, which GS1 keeps for demonstrations.
 fn barcode(number: usize) -> String {
     let digits = format!("9520001{number:05}");
-    let weighted = digits.bytes().zip([1, 3].into_iter().cycle());
-    let sum: u32 = weighted.map(|(digit, weight)| u32::from(digit - b'0') * weight).sum();
-    format!("{digits}{}", (10 - sum % 10) % 10)
+    format!("{digits}{}", gs1_check_digit(&digits))
 }
 
 /// All items, style by style.

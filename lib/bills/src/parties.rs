@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use stockmesh_types::check_digit::has_iban_check_digits;
+
 use crate::Reading;
 use crate::labels::{Label, fold};
 use crate::layout::{Layout, only};
@@ -51,11 +53,7 @@ fn codes(line: &str) -> Vec<Vec<String>> {
 
 fn is_iban(code: &str) -> bool {
     let has_form = matches!(code.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', ..]);
-    if !has_form || !IBAN_LENGTHS.contains(&format!("{}{:02}", &code[..2], code.len())) {
-        return false;
-    }
-    let values = code[4..].chars().chain(code[..4].chars()).filter_map(|letter| letter.to_digit(36));
-    values.fold(0, |rest, value| (rest * if value < 10 { 10 } else { 100 } + value) % 97) == 1
+    has_form && IBAN_LENGTHS.contains(&format!("{}{:02}", &code[..2], code.len())) && has_iban_check_digits(code)
 }
 
 fn british_account(layout: &Layout) -> Option<String> {

@@ -14,6 +14,7 @@
 pub mod account;
 mod backoff;
 pub mod chain;
+pub mod check_digit;
 pub mod country;
 pub mod currency;
 pub mod exception;

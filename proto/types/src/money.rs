@@ -69,6 +69,12 @@ pub fn tax_of(taxable_minor: i64, rate_ppm: u32) -> Result<i64, Reject> {
     i64::try_from(rounded).map_err(|_| Reject::new(Reason::AmountTooLarge, format!("tax {exact} is too large")))
 }
 
+/// A rate in percent, without trailing zeros: `20`, `8.875`.
+#[must_use]
+pub fn rate_percent(rate_ppm: u32) -> Decimal {
+    Decimal::new(rate_ppm.into(), 4).normalize()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -87,6 +93,12 @@ mod tests {
             let currency = Currency::new(code).unwrap();
             assert_eq!(Money { currency, minor }.to_string(), shown);
         }
+    }
+
+    #[test]
+    fn a_rate_keeps_its_significant_digits_only() {
+        let shown = [0, 1, 88_750, 200_000, 1_000_000].map(|ppm| rate_percent(ppm).to_string());
+        assert_eq!(shown, ["0", "0.0001", "8.875", "20", "100"]);
     }
 
     #[test]

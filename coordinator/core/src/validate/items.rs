@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use stockmesh_proto::common::v1::{ItemAttributes, KitComponent, Pack, ScanCode};
 use stockmesh_proto::coordinator::v1::{Item, UpdateItemsRequest};
+use stockmesh_types::check_digit::has_gs1_check_digit;
 use stockmesh_types::gtin::is_gtin;
 use stockmesh_types::{ItemId, Reason, Reject, RequestId};
 
@@ -163,7 +164,7 @@ fn check_code(code: &ScanCode, packs: &[Pack]) -> Result<(), Reject> {
     if length == 0 || length > 48 || code.chars().any(|c| c.is_control() || c.is_whitespace()) {
         return wrong("a code is 1 to 48 characters without spaces".to_owned());
     }
-    if is_gtin(code) && !has_check_digit(code) {
+    if is_gtin(code) && !has_gs1_check_digit(code) {
         return wrong(format!("{code} has the form of a GTIN, and its check digit is wrong"));
     }
     if !pack.is_empty() && packs.iter().all(|known| known.name != *pack) {
@@ -171,12 +172,6 @@ fn check_code(code: &ScanCode, packs: &[Pack]) -> Result<(), Reject> {
         return Err(Reject::new(Reason::InvalidValue, format!("there is no pack {shown:?}")).field("pack"));
     }
     Ok(())
-}
-
-/// GS1's check digit: digits from the right weigh 1, 3, 1, 3, …, and their sum ends in 0.
-fn has_check_digit(digits: &str) -> bool {
-    let weighed = digits.bytes().rev().zip([1u32, 3].into_iter().cycle());
-    weighed.map(|(digit, weight)| u32::from(digit - b'0') * weight).sum::<u32>().is_multiple_of(10)
 }
 
 fn check_component(kit: &Item, part: &KitComponent) -> Result<(), Reject> {
@@ -195,17 +190,6 @@ fn check_component(kit: &Item, part: &KitComponent) -> Result<(), Reject> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn check_digits() {
-        // Published examples: an ISBN, an EAN-8, a UPC-A, a GTIN-14.
-        for good in ["9780201379624", "96385074", "036000291452", "10614141543219"] {
-            assert!(has_check_digit(good), "{good}");
-        }
-        for wrong in ["9780201379625", "96385075", "036000291453", "10614141543210"] {
-            assert!(!has_check_digit(wrong), "{wrong}");
-        }
-    }
 
     #[test]
     fn which_attributes_are_refused() {

@@ -8,6 +8,7 @@ use kit::web::{Editor, Entries, Field};
 use stockmesh_office_proto::v1::Supplier;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
+use stockmesh_types::money::rate_percent;
 use stockmesh_types::{BusinessDate, PartyId, Reason, Reject, share};
 
 use super::chart::{CURRENCY, ENTITY, read_currency};
@@ -79,8 +80,7 @@ pub(crate) fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u
 
 /// A rate as people type it; empty for 0.
 pub(crate) fn typed_rate(ppm: u32) -> String {
-    let rate = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
-    if ppm == 0 { "" } else { rate.trim_end_matches('0').trim_end_matches('.') }.to_owned()
+    if ppm == 0 { String::new() } else { rate_percent(ppm).to_string() }
 }
 
 /// The taxes of lines, each given by its net amount and rate.

@@ -2,6 +2,7 @@
 
 use stockmesh_proto::feed::v1::UntaxedReason;
 use stockmesh_proto::finance::v1::{Bill, BillIssuer, BillKind, BillTax};
+use stockmesh_types::money::rate_percent;
 
 pub const INVOICES: &str = "Invoices";
 pub const DOCUMENT: &str = "Document";
@@ -103,8 +104,7 @@ pub fn charge(word: &str) -> Option<&'static str> {
 
 /// A tax rate: `20%`, `5.75%`.
 pub fn rate(rate_ppm: u32) -> String {
-    let percent = format!("{}.{:04}", rate_ppm / 10_000, rate_ppm % 10_000);
-    format!("{}%", percent.trim_end_matches('0').trim_end_matches('.'))
+    format!("{}%", rate_percent(rate_ppm))
 }
 
 pub fn tax(tax: &BillTax) -> String {

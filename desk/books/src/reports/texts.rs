@@ -4,6 +4,7 @@ use kit::web::locale::{Locale, percent};
 use kit::web::{Period, country_name};
 use stockmesh_desk_core::sales::Books;
 use stockmesh_proto::finance::v1::{StatementLineKind, TaxTreatment};
+use stockmesh_types::money::rate_percent;
 
 use super::months::month;
 use super::{statements, stock_value, tax};
@@ -219,8 +220,7 @@ pub fn jurisdiction(code: &str) -> &str {
 
 /// A tax rate with all its digits: `8.875%`.
 pub fn rate(ppm: u32) -> String {
-    let digits = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
-    format!("{}%", digits.trim_end_matches('0').trim_end_matches('.'))
+    format!("{}%", rate_percent(ppm))
 }
 
 pub fn treatment(treatment: TaxTreatment, ppm: u32) -> String {

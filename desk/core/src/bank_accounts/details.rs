@@ -1,6 +1,7 @@
 //! Checks and normalises IBANs, BICs and national accounts.
 
 use stockmesh_proto::feed::v1::BankDetails;
+use stockmesh_types::check_digit::has_iban_check_digits;
 use stockmesh_types::{Country, Reason, Reject};
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
@@ -72,9 +73,7 @@ pub fn iban(entered: &str) -> Result<String, Reject> {
         let message = format!("this is no valid IBAN: it has {} characters, and needs {length}", iban.len());
         require(iban.len() == length, "iban", &message)?;
     }
-    let digits = iban[4..].chars().chain(iban[..4].chars()).filter_map(|letter| letter.to_digit(36));
-    let rest = digits.fold(0, |rest, digit| (rest * if digit < 10 { 10 } else { 100 } + digit) % 97);
-    require(rest == 1, "iban", "this is no valid IBAN: look for a wrong or swapped digit")?;
+    require(has_iban_check_digits(iban), "iban", "this is no valid IBAN: look for a wrong or swapped digit")?;
     Ok(iban.to_owned())
 }
 

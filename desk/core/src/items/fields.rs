@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use stockmesh_types::check_digit::has_gs1_check_digit;
 use stockmesh_types::gtin::{is_gtin, lookup_code};
 use stockmesh_types::{Country, ItemId, Reason, Reject, Role};
 
@@ -194,18 +195,12 @@ fn id(text: &str) -> Result<String, Reject> {
     ItemId::new(text).map(String::from)
 }
 
-/// The digits of a GTIN weigh 1, 3, 1, 3, … from the right, and their sum ends in 0.
-fn has_check_digit(digits: &str) -> bool {
-    let weighted = digits.bytes().rev().zip([1_u32, 3].into_iter().cycle());
-    weighted.map(|(digit, weight)| u32::from(digit - b'0') * weight).sum::<u32>().is_multiple_of(10)
-}
-
 fn barcode(code: &str) -> Result<String, Reject> {
     let refuse = |message: String| Err(Reject::new(Reason::InvalidScanCode, message));
     if line(code, 48).is_err() || code.contains(char::is_whitespace) {
         return refuse("a barcode has at most 48 characters, and no spaces".to_owned());
     }
-    if is_gtin(code) && !has_check_digit(code) {
+    if is_gtin(code) && !has_gs1_check_digit(code) {
         return refuse(format!("the check digit of {code} is wrong"));
     }
     Ok(code.to_owned())

@@ -1,5 +1,7 @@
 //! Serial shipping container codes (GS1): 18 digits that uniquely identify a parcel.
 
+use stockmesh_types::check_digit::gs1_check_digit;
+
 /// Digits before the check digit.
 const DIGITS: usize = 17;
 
@@ -20,9 +22,7 @@ pub fn sscc(prefix: &str, serial: u64) -> Option<String> {
     let digits = format!("{serial:020}");
     let (extension, rest) = digits[digits.len() - room..].split_at(1);
     let code = format!("{extension}{prefix}{rest}");
-    let weighted = code.bytes().zip([3, 1].into_iter().cycle()).map(|(digit, weight)| u32::from(digit - b'0') * weight);
-    let check = (10 - weighted.sum::<u32>() % 10) % 10;
-    Some(format!("{code}{check}"))
+    Some(format!("{code}{}", gs1_check_digit(&code)))
 }
 
 #[cfg(test)]

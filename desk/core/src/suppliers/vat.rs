@@ -1,5 +1,6 @@
 //! The form and the check digits of VAT numbers. No tax office is asked whether a number is registered.
 
+use stockmesh_types::check_digit::mod_97;
 use stockmesh_types::{Reject, invalid};
 
 /// A country's numbers.
@@ -42,10 +43,6 @@ fn weighted(digits: &[u32], weights: &[u32]) -> u32 {
 fn luhn(digits: &[u32]) -> u32 {
     let products = digits.iter().rev().zip([1, 2].into_iter().cycle()).map(|(digit, weight)| digit * weight);
     products.map(|product: u32| product / 10 + product % 10).sum::<u32>() % 10
-}
-
-fn mod_97(digits: &[u32]) -> u32 {
-    digits.iter().fold(0, |rest, digit| (rest * if *digit < 10 { 10 } else { 100 } + digit) % 97)
 }
 
 /// Numbers of government bodies have no check digits. Newer numbers are shifted by 55.

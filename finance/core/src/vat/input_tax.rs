@@ -5,19 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rust_decimal::Decimal;
 use stockmesh_proto::common::v1::{Place, TaxRegime};
 use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::feed::v1::{SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
 use stockmesh_proto::tax_rates::TaxRates;
-use stockmesh_types::money::tax_of;
+use stockmesh_types::money::{rate_percent, tax_of};
 use stockmesh_types::{BusinessDate, levied_by};
 
 /// An invoice may be dated this long after its supply, at the rates of then.
 const LOOK_BACK_DAYS: i64 = 92;
 
 fn percent(rate_ppm: u32) -> String {
-    format!("{}%", Decimal::new(i64::from(rate_ppm), 4).normalize())
+    format!("{}%", rate_percent(rate_ppm))
 }
 
 /// The taxes of an invoice that a table can judge, by country. `own_country` stands for an empty jurisdiction.

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use stockmesh_types::check_digit::gs1_check_digit;
 use stockmesh_types::gtin::is_gtin;
 pub use stockmesh_types::gtin::lookup_code;
 use stockmesh_types::{BusinessDate, Reason, Reject};
@@ -120,9 +121,7 @@ fn unescaped(text: &str) -> Result<String, Reject> {
 /// A GTIN with 14 digits, its check digit verified.
 fn gtin(digits: &str) -> Result<String, Reject> {
     let padded = format!("{digits:0>14}");
-    let weigh = |(at, byte): (usize, u8)| u32::from(byte - b'0') * if at % 2 == 0 { 3 } else { 1 };
-    let sum: u32 = padded.bytes().take(13).enumerate().map(weigh).sum();
-    let check = (10 - sum % 10) % 10;
+    let check = gs1_check_digit(&padded[..13]);
     if padded.bytes().last().map(|byte| u32::from(byte - b'0')) != Some(check) {
         return Err(invalid(format!("{digits} is no GTIN: its check digit should be {check}")));
     }

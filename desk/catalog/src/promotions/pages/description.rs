@@ -10,6 +10,7 @@ use maud::{Html, html};
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind};
 use stockmesh_types::Reject;
+use stockmesh_types::money::rate_percent;
 use stockmesh_types::time::{WEEKDAYS, clock};
 
 use crate::items::{self, catalog};
@@ -66,7 +67,7 @@ fn after(lead: &str, text: &str) -> String {
 
 /// `12.5`.
 pub fn plain_percent(ppm: u32) -> String {
-    format!("{}.{:04}", ppm / 10_000, ppm % 10_000).trim_end_matches('0').trim_end_matches('.').to_owned()
+    rate_percent(ppm).to_string()
 }
 
 /// The discount without its goods: `20% off`.
