@@ -2,13 +2,13 @@
 //!
 //! Must not know: the content of the files.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use stockmesh_service::{DataFolder, DataFolderError};
+use stockmesh_service::{DataFolder, DataFolderError, secret_file};
 
 pub(crate) const LOCK: &str = "launcher.lock";
 pub(crate) const OWNER_LINK: &str = "owner-link";
@@ -138,15 +138,6 @@ pub fn write(path: &Path, content: &str) -> anyhow::Result<()> {
 }
 
 pub(crate) fn write_bytes(path: &Path, content: &[u8]) -> anyhow::Result<()> {
-    let replace = || {
-        let folder = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
-        make_private(folder)?;
-        let partial = path.with_added_extension("partial");
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        fs::rename(&partial, path)?;
-        File::open(folder)?.sync_all()
-    };
-    replace().with_context(|| format!("{} can't be written", path.display()))
+    let written = path.parent().map_or(Ok(()), make_private).and_then(|()| secret_file::replace(path, content));
+    written.with_context(|| format!("{} can't be written", path.display()))
 }

@@ -5,14 +5,12 @@
 //!
 //! Must not know: SQLite, gRPC.
 
-use std::fs::OpenOptions;
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use stockmesh_finance_core::LedgerHead;
+use stockmesh_service::secret_file;
 
 use crate::store::SignedHead;
 
@@ -56,7 +54,7 @@ impl Signer {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
                 let made =
                     Ed25519KeyPair::generate_pkcs8(&SystemRandom::new()).map_err(|_| SigningError::NoRandomness)?;
-                write_new(path, made.as_ref()).map_err(io)?;
+                secret_file::write_new(path, made.as_ref()).map_err(io)?;
                 tracing::info!(path = %path.display(), "a key for signed heads was made: keep a copy apart from the books");
                 made.as_ref().to_vec()
             }
@@ -77,18 +75,6 @@ impl Signer {
             signature: signature.as_ref().to_vec(),
         }
     }
-}
-
-/// Writes the key file atomically.
-fn write_new(path: &Path, key: &[u8]) -> std::io::Result<()> {
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
-    file.write_all(key)?;
-    file.sync_all()?;
-    std::fs::rename(&partial, path)?;
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    std::fs::File::open(folder)?.sync_all()
 }
 
 /// Whether the signature is valid for the head's own public key and this finance service.

@@ -7,7 +7,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Writes a new file.
 ///
@@ -17,19 +17,21 @@ pub fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
     if path.exists() {
         return Err(io::ErrorKind::AlreadyExists.into());
     }
-    let partial = partial(path);
+    replace(path, content)
+}
+
+/// Writes a file in place of any of its name.
+///
+/// # Errors
+/// The system's error.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let partial = path.with_added_extension("partial");
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
     file.write_all(content)?;
     file.sync_all()?;
     fs::rename(&partial, path)?;
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(folder)?.sync_all()
-}
-
-fn partial(path: &Path) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".partial");
-    name.into()
 }
 
 #[cfg(test)]
@@ -42,10 +44,11 @@ mod tests {
     fn half_a_file_of_an_interrupted_start_is_in_nobodys_way() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("key");
-        fs::write(partial(&path), "a longer secret, and half").unwrap();
+        let partial = dir.path().join("key.partial");
+        fs::write(&partial, "a longer secret, and half").unwrap();
         write_new(&path, b"secret").unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"secret");
-        assert!(!partial(&path).exists());
+        assert!(!partial.exists());
         assert_eq!(write_new(&path, b"other").unwrap_err().kind(), io::ErrorKind::AlreadyExists);
         assert_eq!(fs::read(&path).unwrap(), b"secret");
 

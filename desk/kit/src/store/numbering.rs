@@ -6,10 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::postgres::Session;
-use super::{Columns, Connection, StoreError, ToValue, Value, columns, from_row, params, to_json};
+use super::value::OwnedValue;
+use super::{Columns, Connection, StoreError, ToValue, columns, from_row, params, to_json};
 use crate::Desk;
 use crate::jobs::{Cause, Pace, Task};
 
@@ -25,30 +24,10 @@ CREATE TABLE unnumbered_row (
 const INTERVAL: Duration = Duration::from_millis(200);
 const BATCH: usize = 1_000;
 
-#[derive(Serialize, Deserialize)]
-#[serde(untagged)]
-enum Field {
-    Null,
-    Integer(i64),
-    Text(String),
-    Blob(Vec<u8>),
-}
-
-impl ToValue for Field {
-    fn to_value(&self) -> Value<'_> {
-        match self {
-            Self::Null => Value::Null,
-            Self::Integer(number) => Value::Integer(*number),
-            Self::Text(text) => Value::Text(text),
-            Self::Blob(bytes) => Value::Blob(bytes),
-        }
-    }
-}
-
 struct UnnumberedRow {
     id: i64,
     log: String,
-    fields: Vec<(String, Field)>,
+    fields: Vec<(String, OwnedValue)>,
 }
 
 from_row! { |row| UnnumberedRow { id, log, fields: row.json("fields")? } }
@@ -58,13 +37,7 @@ pub fn append(connection: &Connection, log: &'static str, row: Columns<'_>) -> R
     if !connection.postgres().is_some_and(Session::is_keyed) {
         return connection.insert(log, row);
     }
-    let field = |value| match value {
-        Value::Null => Field::Null,
-        Value::Integer(number) => Field::Integer(number),
-        Value::Text(text) => Field::Text(text.to_owned()),
-        Value::Blob(bytes) => Field::Blob(bytes.to_vec()),
-    };
-    let fields: Vec<_> = row.iter().map(|(name, value)| (name, field(value.to_value()))).collect();
+    let fields: Vec<_> = row.iter().map(|(name, value)| (name, OwnedValue::of(value.to_value()))).collect();
     connection.insert("unnumbered_row", columns! { log, fields: to_json(&fields)? })
 }
 

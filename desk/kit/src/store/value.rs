@@ -2,9 +2,10 @@
 //!
 //! Columns hold integers, texts and bytes; no floats, since quantities and money are integers. Must not know: the database.
 
+use serde::{Deserialize, Serialize};
 use stockmesh_types::{ChainHash, NodeId, OrderId};
 
-use super::StoreError;
+use super::{Params, StoreError};
 
 /// Longest text that [`containing`] searches for, in bytes. SQLite fails on very long patterns.
 const MAX_SEARCH_BYTES: usize = 1_000;
@@ -20,6 +21,46 @@ pub enum Value<'a> {
     Text(&'a str),
     /// `BLOB`.
     Blob(&'a [u8]),
+}
+
+/// A parameter of a statement that is sent later.
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(super) enum OwnedValue {
+    Null,
+    Integer(i64),
+    Text(String),
+    Blob(Vec<u8>),
+}
+
+impl OwnedValue {
+    pub fn of(value: Value<'_>) -> Self {
+        match value {
+            Value::Null => Self::Null,
+            Value::Integer(number) => Self::Integer(number),
+            Value::Text(text) => Self::Text(text.to_owned()),
+            Value::Blob(bytes) => Self::Blob(bytes.to_vec()),
+        }
+    }
+
+    pub fn all(params: Params<'_>) -> Vec<Self> {
+        params.iter().map(|param| Self::of(param.to_value())).collect()
+    }
+
+    pub fn params(row: &[Self]) -> Vec<&dyn ToValue> {
+        row.iter().map(|value| value as &dyn ToValue).collect()
+    }
+}
+
+impl ToValue for OwnedValue {
+    fn to_value(&self) -> Value<'_> {
+        match self {
+            Self::Null => Value::Null,
+            Self::Integer(number) => Value::Integer(*number),
+            Self::Text(text) => Value::Text(text),
+            Self::Blob(bytes) => Value::Blob(bytes),
+        }
+    }
 }
 
 /// A type that statements take as a parameter.
@@ -104,7 +145,7 @@ pub fn decode<M: prost::Message + Default>(bytes: &[u8]) -> Result<M, StoreError
 }
 
 /// JSON text for a column, or a list for `IN (SELECT value FROM json_each(?1))`.
-pub fn to_json(value: &impl serde::Serialize) -> Result<String, StoreError> {
+pub fn to_json(value: &impl Serialize) -> Result<String, StoreError> {
     serde_json::to_string(value).map_err(|error| StoreError::Damaged(error.to_string()))
 }
 

@@ -7,8 +7,8 @@ use rand::{RngExt, SeedableRng};
 use stockmesh_types::{Principal, Reason, Reject};
 use tempfile::TempDir;
 
-use super::values::OwnedValue;
 use crate::readers::Readers;
+use crate::store::value::OwnedValue;
 use crate::store::{Connection, KeyedTables, Stop, Store, StoreError, audit, columns, numbering, params};
 use crate::testing::location_of;
 use crate::writer::{self, Writer};

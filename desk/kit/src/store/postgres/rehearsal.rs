@@ -8,9 +8,10 @@ use std::sync::Arc;
 
 use super::footprint::Footprint;
 use super::session::SetQuery;
-use super::values::{OwnedValue, kind_of};
+use super::values::kind_of;
 use super::{Record, Session};
 use crate::store::connection::Demand;
+use crate::store::value::OwnedValue;
 use crate::store::{Params, StoreError, ToValue};
 
 /// Each round repeats the ones before it, so work with more queries is cheaper alone.

@@ -21,11 +21,12 @@ use super::footprint::{Footprint, TABLES, Tables};
 use super::locks::{ALL_KEYS, KeyedTables};
 use super::rehearsal::Rehearsal;
 use super::set_form::{SetWrite, set_query};
-use super::values::{OwnedValue, array_type_of, kind_of, type_of};
+use super::values::{array_type_of, kind_of, type_of};
 use super::write_buffer::{Batch, WriteBuffer};
 use super::{Database, Parameter, Record};
 use crate::store::connection::{Demand, Visit};
 use crate::store::row::{Header, Source};
+use crate::store::value::OwnedValue;
 use crate::store::{CACHED_STATEMENTS, Params, Row, StoreError, ToValue, Value};
 
 /// Statements that may be queued.

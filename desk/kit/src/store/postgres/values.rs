@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use bytes::{BufMut, BytesMut};
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 
-use crate::store::{Params, ToValue, Value};
+use crate::store::Value;
 
 const ESCAPE: u8 = 1;
 
@@ -84,42 +84,6 @@ pub(super) fn kind_of(value: Value<'_>) -> Value<'static> {
         Value::Integer(_) => Value::Integer(0),
         Value::Text(_) => Value::Text(""),
         Value::Blob(_) => Value::Blob(&[]),
-    }
-}
-
-/// A parameter of a statement that is sent later.
-#[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) enum OwnedValue {
-    Null,
-    Integer(i64),
-    Text(String),
-    Blob(Vec<u8>),
-}
-
-impl OwnedValue {
-    pub fn all(params: Params<'_>) -> Vec<Self> {
-        let own = |value| match value {
-            Value::Null => Self::Null,
-            Value::Integer(number) => Self::Integer(number),
-            Value::Text(text) => Self::Text(text.to_owned()),
-            Value::Blob(bytes) => Self::Blob(bytes.to_vec()),
-        };
-        params.iter().map(|param| own(param.to_value())).collect()
-    }
-
-    pub fn params(row: &[Self]) -> Vec<&dyn ToValue> {
-        row.iter().map(|value| value as &dyn ToValue).collect()
-    }
-}
-
-impl ToValue for OwnedValue {
-    fn to_value(&self) -> Value<'_> {
-        match self {
-            Self::Null => Value::Null,
-            Self::Integer(number) => Value::Integer(*number),
-            Self::Text(text) => Value::Text(text),
-            Self::Blob(bytes) => Value::Blob(bytes),
-        }
     }
 }
 

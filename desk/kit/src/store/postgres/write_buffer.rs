@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use super::footprint::Footprint;
 use super::set_form::{Repeat, SetWrite};
-use super::values::{OwnedValue, kind_of};
+use super::values::kind_of;
+use crate::store::value::OwnedValue;
 use crate::store::{ToValue, Value};
 
 /// One statement with its rows of parameters.
