@@ -44,8 +44,6 @@ impl Pattern {
 pub struct PastError {
     /// Absolute errors over demand.
     pub wape: f64,
-    /// Errors over demand; positive if forecasts were too high.
-    pub bias: f64,
     /// Weeks that were compared.
     pub weeks: u32,
 }
@@ -55,16 +53,12 @@ pub struct PastError {
 pub struct Basis {
     /// Units a day, before factors.
     pub level: f64,
-    /// Season factor of the next four weeks.
-    pub season: f64,
     /// Season factor of the year's highest four weeks.
     pub peak_season: f64,
     /// Today's price factor.
     pub price: f64,
     /// The kind of demand.
     pub pattern: Pattern,
-    /// Days with stock since the listing.
-    pub days_observed: u32,
     /// Days without stock.
     pub days_left_out: u32,
     /// Over the last 13 weeks; `None` without demand in them.
@@ -93,9 +87,8 @@ impl Forecast {
         let mut days: Vec<f64> = means.iter().map(|mean| mean.max(0.0)).collect();
         days.resize(HORIZON_DAYS as usize, days.last().copied().unwrap_or_default());
         let level = days[..7].iter().sum::<f64>() / 7.0;
-        let (pattern, days_observed, days_left_out, error) = Default::default();
-        let basis =
-            Basis { level, season: 1.0, peak_season: 1.0, price: 1.0, pattern, days_observed, days_left_out, error };
+        let (pattern, days_left_out, error) = Default::default();
+        let basis = Basis { level, peak_season: 1.0, price: 1.0, pattern, days_left_out, error };
         Self { days, spread: Spread { dispersion: dispersion.max(0.0), lot: 1, ..Spread::default() }, basis }
     }
 
@@ -124,12 +117,6 @@ impl Forecast {
         let variance = independent + sum.spread.across_sites * (deviations * deviations - independent);
         sum.spread = Spread { dispersion: ratio(variance, volume), volume, lot: 1, ..sum.spread };
         sum
-    }
-
-    /// The same demand `days` earlier, as the warehouse that supplies a store meets it.
-    #[must_use]
-    pub fn advanced(&self, days: u32) -> Self {
-        Self { days: (0..HORIZON_DAYS).map(|day| self.day(day.saturating_add(days))).collect(), ..*self }
     }
 
     fn within(&mut self, days: Range<u32>) -> impl Iterator<Item = &mut f64> {

@@ -108,11 +108,9 @@ impl Model {
         let month = |weeks: &[f64]| weeks[..4].iter().sum::<f64>() / 4.0;
         let basis = Basis {
             level: month(&levels) / 7.0,
-            season: month(&seasons),
             peak_season: seasons.windows(4).map(month).fold(0.0, f64::max),
             price: prices[0],
             pattern: pattern(&state),
-            days_observed: observed as u32 * factors.grain.days() as u32,
             days_left_out: (periods.len() - observed) as u32 * factors.grain.days() as u32,
             error: self.past_error(&origins),
         };
@@ -128,15 +126,14 @@ impl Model {
     }
 
     fn past_error(&self, origins: &[Origin]) -> Option<PastError> {
-        let (mut absolute, mut signed, mut units, mut weeks) = (0.0, 0.0, 0.0, 0);
+        let (mut absolute, mut units, mut weeks) = (0.0, 0.0, 0);
         for pair in origins.windows(2).filter(|pair| pair[1].share > 0.0) {
             let error = self.weights.level(&pair[0], 0) * pair[1].exposure - pair[1].units;
             absolute += error.abs();
-            signed += error;
             units += pair[1].units;
             weeks += 1;
         }
-        (units > 0.0).then(|| PastError { wape: absolute / units, bias: signed / units, weeks })
+        (units > 0.0).then(|| PastError { wape: absolute / units, weeks })
     }
 }
 

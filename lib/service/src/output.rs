@@ -110,39 +110,6 @@ pub fn print_json(json: &str) {
     write("\n");
 }
 
-/// Prints a page of records, as a table or as JSON with the records under their name. Records are converted to JSON one at a time, because the JSON
-/// of a long document takes many times the document's size.
-pub fn print_page<T>(
-    format: OutputFormat,
-    table: &Table,
-    (name, records): (&str, &[T]),
-    json: impl Fn(&T) -> serde_json::Value,
-    next_page_token: &str,
-) {
-    if format == OutputFormat::Json {
-        page_json(name, records, json, next_page_token, |text| write(&text::json(text)));
-    } else {
-        print(format, table, &serde_json::Value::Null);
-    }
-}
-
-/// Writes a page of records as JSON, piece by piece.
-fn page_json<T>(
-    name: &str,
-    records: &[T],
-    json: impl Fn(&T) -> serde_json::Value,
-    next_page_token: &str,
-    mut write: impl FnMut(&str),
-) {
-    let text = |text: &str| serde_json::Value::from(text);
-    write(&format!("{{\n  \"next_page_token\": {},\n  {}: [", text(next_page_token), text(name)));
-    for (n, record) in records.iter().enumerate() {
-        let record = format!("{:#}", json(record)).replace('\n', "\n    ");
-        write(&format!("{}\n    {record}", if n == 0 { "" } else { "," }));
-    }
-    write(if records.is_empty() { "]\n}\n" } else { "\n  ]\n}\n" });
-}
-
 /// Prints a document. A file or pipe gets it unchanged; a terminal gets it with control characters made harmless.
 pub fn print_document(document: &str) {
     write(&printable(document));
@@ -302,18 +269,6 @@ mod tests {
         let lines: Vec<_> = table.lines().map(str::trim).collect();
         assert!(lines[0].contains("node") && lines[0].contains("kind"), "{table}");
         assert!(lines.last().unwrap().contains("dc-1"), "{table}");
-    }
-
-    #[test]
-    fn a_page_is_the_same_json_piece_by_piece() {
-        let record = |id: &i32| serde_json::json!({ "id": id, "lines": [{ "note": "a\nb" }, {}] });
-        for records in [&[][..], &[7], &[7, 8]] {
-            let mut written = String::new();
-            page_json("vouchers", records, record, "x\"y", |text| written.push_str(text));
-            let all: Vec<_> = records.iter().map(record).collect();
-            let whole = serde_json::json!({ "vouchers": all, "next_page_token": "x\"y" });
-            assert_eq!(serde_json::from_str::<serde_json::Value>(&written).unwrap(), whole);
-        }
     }
 
     #[test]

@@ -377,12 +377,6 @@ impl NodeState {
         self.cells.len()
     }
 
-    /// Requests remembered.
-    #[must_use]
-    pub fn requests_remembered(&self) -> u64 {
-        self.meta.requests
-    }
-
     /// Every cell.
     pub fn cells(&self) -> impl Iterator<Item = (&StockKey, &Cell)> {
         self.cells.iter()

@@ -275,12 +275,6 @@ impl RequestId {
         if id.get_version_num() == 7 { Ok(Self(id)) } else { Err(wrong()) }
     }
 
-    /// Wraps a UUID that a shell generated.
-    #[must_use]
-    pub fn from_uuid(id: uuid::Uuid) -> Self {
-        Self(id)
-    }
-
     /// The UUID's 16 bytes.
     #[must_use]
     pub fn bytes(&self) -> [u8; 16] {

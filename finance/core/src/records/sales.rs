@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Charge, Currency, LegalEntity, OrderAccount, SoldLine, StockKey, Terms};
 
-use super::{
-    BillLine, ChargeState, DeskMoney, IssueId, LineRefunds, Price, SaleCharge, SaleMoney, Segment, Supply, is_zero,
-};
+use super::{BillLine, DeskMoney, IssueId, LineRefunds, Price, SaleCharge, SaleMoney, Segment, Supply, is_zero};
 use crate::accounts::Role;
 
 /// How a sale is settled.
@@ -154,12 +152,6 @@ impl Sale {
     pub(crate) fn is_watched(&self) -> bool {
         let SaleMoney { at_desk, awaits_payment, unpaid, has_zero_rated, .. } = &self.money;
         at_desk.is_some() || *awaits_payment || *has_zero_rated || !unpaid.is_zero() || self.invoiced.is_some()
-    }
-
-    /// Some of its charges are not earned yet.
-    #[must_use]
-    pub fn has_open_charges(&self) -> bool {
-        self.charges.iter().any(|charge| charge.state == ChargeState::Open)
     }
 
     /// When it was paid, as its terms say.

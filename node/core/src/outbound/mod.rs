@@ -2,7 +2,7 @@
 //! node's people and till.
 //!
 //! Memory holds one entry for each held order, each wave with units to pick, and each waiting pickup. It also holds one for each day with a labour
-//! capacity (at most [`CAPACITY_DAYS`]). The entry of finished work is removed from memory and from the store. Only the work's documents stay in the
+//! capacity (at most 33). The entry of finished work is removed from memory and from the store. Only the work's documents stay in the
 //! store, as [`crate::documents::Document`].
 //!
 //! Must not know: commands. They change the entries, and facts record the changes.
@@ -20,9 +20,6 @@ use stockmesh_types::OrderId;
 
 pub use records::{CorrectedBy, Corrections, Counters, Given, Hold, Pickup, RefundedBy, RefundsPaid, Wave};
 pub use rules::Rules;
-
-/// Days that a capacity is kept for: yesterday, today, 30 ahead, and one that a clock in another zone may add.
-pub const CAPACITY_DAYS: usize = 33;
 
 /// The key of an open outbound record.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

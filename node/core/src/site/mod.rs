@@ -264,12 +264,6 @@ impl Site {
         self.lots.get(&(key.clone(), lot.clone())).copied()
     }
 
-    /// A unit that is here.
-    #[must_use]
-    pub fn serial(&self, item: &ItemId, serial: &Label) -> Option<&Serial> {
-        self.serials.get(&(item.clone(), serial.clone()))
-    }
-
     /// Serial numbers on record for units of a stock key in a condition.
     #[must_use]
     pub fn numbered(&self, key: &StockKey, condition: Condition) -> Quantity {
