@@ -13,6 +13,7 @@ use crate::access::system_key;
 use crate::bundles::{call, edit};
 use crate::customers::ask;
 use crate::desk::{Desk, rows};
+use crate::import_page::wait_for;
 use crate::new_order::{mugs, place, post};
 use crate::prices::governed;
 use crate::signed_in::sign_in;
@@ -102,11 +103,7 @@ impl Shop {
     }
 
     pub async fn sees(&self, cookie: &str, path: &str, text: &str) -> String {
-        eventually(text, || async {
-            let page = ask(&self.world, &format!("GET {path}"), cookie, "").await;
-            if page.contains(text) { Ok(page) } else { Err(page) }
-        })
-        .await
+        wait_for(&self.world, cookie, path, text).await
     }
 
     pub async fn set_prices(&self, prices: &[Value]) {

@@ -6,6 +6,7 @@ use stockmesh_types::{PrincipalKind, Reason};
 
 use crate::customers::ask;
 use crate::desk::Desk;
+use crate::import_page::wait_for;
 use crate::restores::ITEM;
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually, shipment, web_order};
@@ -17,15 +18,6 @@ pub async fn post(world: &World, cookie: &str, path: &str, form: &str) -> String
         Some(next) => ask(world, &format!("GET {next}"), cookie, "").await,
         None => answer,
     }
-}
-
-/// Waits until a page has a text.
-async fn shows(world: &World, cookie: &str, path: &str, text: &str) -> String {
-    eventually(&format!("{path} shows {text}"), || async {
-        let page = ask(world, &format!("GET {path}"), cookie, "").await;
-        if page.contains(text) { Ok(page) } else { Err(page) }
-    })
-    .await
 }
 
 #[track_caller]
@@ -51,13 +43,13 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
     world.place(&web_order("W-6", &[(ITEM, 1)])).await.unwrap();
     world.settle().await;
 
-    shows(world, dana, "/orders", "W-6").await;
+    wait_for(world, dana, "/orders", "W-6").await;
     has(&post(world, dana, "/orders", "do=cancel&key=W-6").await, "£12.00 is owed to the customer then");
     let cancel = format!("request={}&do=cancel&key=W-6&sure=1", new_request_id());
     has(&post(world, cora, "/orders", &cancel).await, "HTTP/1.1 403");
     has(&post(world, dana, "/orders", &cancel).await, "1 order cancelled");
 
-    shows(world, dana, "/orders/W-1", "Return items").await;
+    wait_for(world, dana, "/orders/W-1", "Return items").await;
     has(&post(world, dana, "/orders/W-1/return", "back.1=3&reason=undeliverable").await, "most 2 can still come back");
     let too_much = ask(world, "GET /orders/W-1/do?do=allow&of=line-1&units=1&amount=12.01", dana, "").await;
     has(&too_much, "£12.01 is more than the £12.00");
@@ -65,7 +57,7 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
     // Five orders with a refund without return make a high score.
     let allow = |request: &str, amount: &str| format!("request={request}&do=allow&of=line-1&units=1&amount={amount}");
     for id in orders {
-        shows(world, dana, &format!("/orders/{id}"), "Refund without return").await;
+        wait_for(world, dana, &format!("/orders/{id}"), "Refund without return").await;
         // Two people answer the same complaint at once.
         let (address, forms) =
             (format!("/orders/{id}/do"), [0; 2].map(|_| allow(&new_request_id(), "6.00") + "&refunds=0"));
@@ -74,11 +66,11 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
         has(&answers, "£6.00 granted");
         has(&answers, "got another refund meanwhile");
     }
-    shows(world, dana, "/orders/W-1", "High, 60 of 100").await;
+    wait_for(world, dana, "/orders/W-1", "High, 60 of 100").await;
 
     let request = new_request_id();
     has(&post(world, dana, "/orders/W-1/do", &allow(&request, "1.23")).await, "awaits approval by a second person");
-    shows(world, cora, "/today", "Refund without return, order W-1").await;
+    wait_for(world, cora, "/today", "Refund without return, order W-1").await;
     let approve = format!("id=refund-desk-{request}&do=approve");
     has(&post(world, dana, "/returns/review", &approve).await, "Not done");
     assert!(!ask(world, "GET /orders/W-1", dana, "").await.contains("−£1.23"));
@@ -93,12 +85,12 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
     let body = r#"{"authorisation":{"authorisation_id":"R-7","order_id":"W-2","lines":[{"line":1,"quantity":1}]}}"#;
     has(&ask(world, "POST /v1/RefundService/AuthoriseReturn", &headers, body).await, "REFUND_NEEDS_APPROVAL");
     has(&post(world, cora, "/returns/review", "id=return-R-7&do=approve").await, "Approved and carried out");
-    shows(world, dana, "/returns?view=expected&q=R-7", "/returns/return?id=R-7").await;
+    wait_for(world, dana, "/returns?view=expected&q=R-7", "/returns/return?id=R-7").await;
     has(
         &post(world, dana, "/returns/cancel", &format!("request={}&id=R-7", new_request_id())).await,
         "Return cancelled",
     );
-    shows(world, dana, "/returns?view=cancelled", "/returns/return?id=R-7").await;
+    wait_for(world, dana, "/returns?view=cancelled", "/returns/return?id=R-7").await;
 
     let terminal = Desk::of(world).joined_by(PrincipalKind::User, "dirk", "customer-service");
     has(&terminal.try_office(&["order", "resend", "W-3", "1", "1"]).await.complaint, "REFUND_NEEDS_APPROVAL");
@@ -159,7 +151,7 @@ async fn a_controller_decides_a_waiver_from_today_without_access_to_its_order() 
     let dana = &sign_in(world, "dana", "customer-service").await;
     let cora = &sign_in(world, "cora", "controller").await;
     world.place(&web_order("W-1", &[(ITEM, 1)])).await.unwrap();
-    shows(world, dana, "/orders/W-1", "£12.00").await;
+    wait_for(world, dana, "/orders/W-1", "£12.00").await;
     let desk = Desk::of(world);
     desk.office(&["payment", "add", "p-1", "W-1", "7.00", "--kind", "cash", "--site", "store-1"]).await;
     has(&ask(world, "GET /orders/W-1", cora, "").await, "HTTP/1.1 403");
@@ -167,7 +159,7 @@ async fn a_controller_decides_a_waiver_from_today_without_access_to_its_order() 
     for (id, decision, answer) in [("w-1", "reject", "Nothing is waived"), ("w-2", "approve", "Waived")] {
         desk.office(&["payment", "waive", id, "W-1", "--reason", "goodwill"]).await;
         let path = format!("/today/waiver?id={id}");
-        shows(world, cora, "/today", &format!("href=\"{path}\"")).await;
+        wait_for(world, cora, "/today", &format!("href=\"{path}\"")).await;
         let page = ask(world, &format!("GET {path}"), cora, "").await;
         has(&page, "Waive £5.00");
         has(&page, "goodwill");
@@ -179,5 +171,5 @@ async fn a_controller_decides_a_waiver_from_today_without_access_to_its_order() 
     for stale in ["id=w-1&do=approve", "id=w-2&do=reject", "id=p-1&do=reject"] {
         has(&post(world, cora, "/today/waiver", stale).await, "Not done");
     }
-    shows(world, dana, "/orders/W-1", "£12.00, all settled").await;
+    wait_for(world, dana, "/orders/W-1", "£12.00, all settled").await;
 }

@@ -6,6 +6,7 @@ use stockmesh_types::PrincipalKind;
 
 use crate::customers::ask;
 use crate::desk::{Desk, rows};
+use crate::import_page::wait_for;
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually};
 
@@ -105,15 +106,6 @@ async fn the_office_reviews_a_count_and_decides_about_held_goods() {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// A page, once it has this text.
-async fn page_with(world: &World, cookie: &str, address: &str, text: &str) -> String {
-    eventually(text, || async {
-        let page = ask(world, &format!("GET {address}"), cookie, "").await;
-        if page.contains(text) { Ok(page) } else { Err(page) }
-    })
-    .await
-}
-
 /// The rest of the first attribute value that follows `start`.
 fn after(page: &str, start: &str) -> String {
     let (_, rest) = page.split_once(start).expect(page);
@@ -143,9 +135,9 @@ async fn a_surplus_on_today_names_its_supplier_and_pages_decide_it_and_a_count()
     })
     .await;
 
-    let today = page_with(world, buyer, "/today", "Purchase order PO-17 from S-1").await;
+    let today = wait_for(world, buyer, "/today", "Purchase order PO-17 from S-1").await;
     assert!(today.contains("/purchase-orders/order?id=PO-17") && today.contains("/stock/item?item=MUG-1"), "{today}");
-    let held = page_with(world, buyer, "/held-goods", "/held-goods/decide").await;
+    let held = wait_for(world, buyer, "/held-goods", "/held-goods/decide").await;
     let decide = &format!("/held-goods/decide{}", after(&held, "/held-goods/decide"));
     let accept = |quantity: i64| format!("request={}&held=6&action=accept&quantity={quantity}", new_request_id());
     assert!(post(world, auditor, decide, &accept(6)).await.starts_with("HTTP/1.1 403"));
@@ -154,27 +146,27 @@ async fn a_surplus_on_today_names_its_supplier_and_pages_decide_it_and_a_count()
     for _ in 0..2 {
         assert!(post(world, buyer, decide, &four).await.starts_with("HTTP/1.1 303"));
     }
-    page_with(world, buyer, "/held-goods", "2 units are held").await;
+    wait_for(world, buyer, "/held-goods", "2 units are held").await;
     // The page of a second person still shows six.
     post(world, manager, decide, &accept(2)).await;
-    page_with(world, manager, decide, "It changed at the site meanwhile").await;
+    wait_for(world, manager, decide, "It changed at the site meanwhile").await;
     let level = world.level(STORE, MUG).await;
     assert_eq!((level.on_hand, level.in_receiving), (28, 2));
 
-    page_with(world, manager, "/counts/new", "Request count").await;
+    wait_for(world, manager, "/counts/new", "Request count").await;
     let request = format!("request={}&site={STORE}&items%5B0%5D.item={MUG}&do=save", new_request_id());
     assert!(post(world, buyer, "/counts/new", &request).await.starts_with("HTTP/1.1 403"));
     assert!(post(world, manager, "/counts/new", &request).await.starts_with("HTTP/1.1 303"));
-    let counts = page_with(world, manager, "/counts", "/counts/count?").await;
+    let counts = wait_for(world, manager, "/counts", "/counts/count?").await;
     let count = &format!("/counts/count?{}", after(&counts, "/counts/count?"));
     let (_, count_id) = count.split_once("&id=").unwrap();
     counter.node(STORE, &["count", "start", count_id]).await;
     counter.node(STORE, &["count", "record", count_id, "1", "20"]).await;
     counter.node(STORE, &["count", "finish", count_id]).await;
-    let review = page_with(world, manager, count, "Approve count").await;
-    assert!(!page_with(world, auditor, count, "In review").await.contains("Approve count"));
+    let review = wait_for(world, manager, count, "Approve count").await;
+    assert!(!wait_for(world, auditor, count, "In review").await.contains("Approve count"));
     let exception = after(&review, "name=\"exception\" value=\"");
     post(world, manager, count, &format!("request={}&exception={exception}&do=approve", new_request_id())).await;
-    page_with(world, manager, "/counts?view=approved", "/counts/count?").await;
+    wait_for(world, manager, "/counts?view=approved", "/counts/count?").await;
     assert_eq!(world.level(STORE, MUG).await.on_hand, 20);
 }
