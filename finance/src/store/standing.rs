@@ -131,12 +131,6 @@ impl Store {
         self.note_place()
     }
 
-    /// Evidence of missing entries; `None` if the books look complete. A second place that has all entries repairs the books.
-    #[must_use]
-    pub fn doubt(&self) -> Option<&str> {
-        self.doubt.as_deref()
-    }
-
     /// Reassesses whether the books are complete, after entries were replayed.
     ///
     /// # Errors

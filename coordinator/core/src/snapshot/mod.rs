@@ -153,13 +153,7 @@ impl State {
 }
 
 impl Snapshot {
-    /// The last log index that the snapshot covers.
-    #[must_use]
-    pub fn index(&self) -> u64 {
-        self.0.applied_index()
-    }
-
-    /// Log time at that index.
+    /// Log time at the last log index that the snapshot covers.
     #[must_use]
     pub fn log_time(&self) -> LogTime {
         self.0.log_time()

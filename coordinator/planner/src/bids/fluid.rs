@@ -49,12 +49,6 @@ impl Fluid {
         Ok(Self { program: Program::new(first, rhs), model })
     }
 
-    /// The model.
-    #[must_use]
-    pub fn model(&self) -> &Model {
-        &self.model
-    }
-
     /// Bid prices for this stock (units by [`Model::cell`]) and these expected orders (millionths of an order, by kind).
     ///
     /// # Errors
