@@ -107,7 +107,7 @@ pub(super) fn read_place(dir: &Path) -> Result<Option<ArchiveEnd>, StoreError> {
     };
     // It is written in place, without a sync: what a power cut left of it says nothing.
     let read = text.trim_end().split_once(' ').and_then(|(row, hash)| {
-        let hash = crate::signing::from_hex(hash).and_then(|bytes| ChainHash::from_bytes(&bytes))?;
+        let hash = hex::decode(hash).ok().and_then(|bytes| ChainHash::from_bytes(&bytes))?;
         Some(ArchiveEnd { row: row.parse().ok()?, hash })
     });
     Ok(read)
@@ -129,12 +129,6 @@ impl Store {
         let place = File::options().write(true).create(true).truncate(false).open(&path).map_err(io(&path))?;
         self.place = Some(place);
         self.note_place()
-    }
-
-    /// Evidence of missing entries; `None` if the books look complete. A second place that has all entries repairs the books.
-    #[must_use]
-    pub fn doubt(&self) -> Option<&str> {
-        self.doubt.as_deref()
     }
 
     /// Reassesses whether the books are complete, after entries were replayed.

@@ -14,6 +14,7 @@
 pub mod account;
 mod backoff;
 pub mod chain;
+pub mod check_digit;
 pub mod country;
 pub mod currency;
 pub mod exception;
@@ -45,8 +46,8 @@ pub use person::{is_person, is_second_person, same_person};
 pub use pickup_code::pickup_code_hash;
 pub use principal::{Principal, PrincipalKind};
 pub use quantity::{MAX_QUANTITY, Quantity};
-pub use reject::{Reason, Reject, RejectKind};
+pub use reject::{Reason, Reject, RejectKind, invalid};
 pub use role::{Role, RoleGrant};
 pub use split::{Charge, ChargedTax};
 pub use stock_key::{Grade, StockKey};
-pub use time::{BusinessDate, DAY_MS, LogTime};
+pub use time::{BusinessDate, DAY_MS, HOUR_MS, LogTime, MINUTE_MS};

@@ -8,6 +8,7 @@ use kit::web::{Editor, Entries, Field};
 use stockmesh_office_proto::v1::Supplier;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
+use stockmesh_types::money::rate_percent;
 use stockmesh_types::{BusinessDate, PartyId, Reason, Reject, share};
 
 use super::chart::{CURRENCY, ENTITY, read_currency};
@@ -79,8 +80,7 @@ pub(crate) fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u
 
 /// A rate as people type it; empty for 0.
 pub(crate) fn typed_rate(ppm: u32) -> String {
-    let rate = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
-    if ppm == 0 { "" } else { rate.trim_end_matches('0').trim_end_matches('.') }.to_owned()
+    if ppm == 0 { String::new() } else { rate_percent(ppm).to_string() }
 }
 
 /// The taxes of lines, each given by its net amount and rate.
@@ -147,8 +147,7 @@ pub(super) fn read_line(editor: &Editor, line: &Entries, currency: &str) -> Resu
 
 /// The due date by a supplier's terms. A record that was made from a name in old data has no terms.
 pub fn due_by_terms(supplier: &Supplier, date: BusinessDate) -> Option<BusinessDate> {
-    (!supplier.currency_code.is_empty())
-        .then(|| BusinessDate::from_days(date.days() + i64::from(supplier.payment_days)))
+    (!supplier.currency_code.is_empty()).then(|| date.plus_days(i64::from(supplier.payment_days)))
 }
 
 /// The bill without its id. `supplier` is the record that the form names.

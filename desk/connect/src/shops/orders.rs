@@ -25,11 +25,12 @@ use stockmesh_proto::coordinator::v1::{
     CancelLine, CancelOrderRequest, ExtendReservationRequest, GetOrderRequest, ListReservationsRequest,
     ReleaseReservationRequest, Reservation, ReservationState,
 };
+use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{explain, known_reason, retry_delay};
-use stockmesh_types::{Backoff, Reason, Reject, Terms};
+use stockmesh_types::{Backoff, DAY_MS, HOUR_MS, MINUTE_MS, Reason, Reject, Terms};
 use tonic::Status;
 
 use super::port::{Kind, Placed, Settings, ShopError, State};
@@ -57,13 +58,11 @@ const PAUSES_MS: [(i64, i64); 4] =
 /// Age from which an unpaid order's units are reserved for longer.
 const LONG_MS: i64 = 10 * MINUTE_MS;
 /// Age at which a waiting order of Shopify is about to leave the app's sight.
-const HIDDEN_SOON_MS: i64 = 53 * 24 * HOUR_MS;
+const HIDDEN_SOON_MS: i64 = 53 * DAY_MS;
 /// Longest time that a shop waits for its payment provider.
 const PROVIDER_MS: i64 = 10 * MINUTE_MS;
 /// Time that a shop gets to finish an update whose answer was lost.
 const IN_FLIGHT_MS: i64 = 30_000;
-const MINUTE_MS: i64 = 60_000;
-const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// Length of one extension of a reservation, seconds.
 pub(super) const KEPT_SECONDS: u32 = 3_600;
 
@@ -558,22 +557,17 @@ async fn cancel(
 
 /// Open reservations that the shop made, or that set units aside for it.
 pub async fn reservations(desk: &Desk, link: &ShopConnection) -> Result<Vec<Reservation>, Status> {
-    let (mut found, mut page_token) = (Vec::new(), String::new());
-    loop {
+    let mut found: Vec<Reservation> = all_pages!(reservations, |page_token| {
         let request = ListReservationsRequest {
             page_size: i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX),
             page_token,
             state: ReservationState::Open.into(),
             channel: link.channel().to_owned(),
         };
-        let page = ask!(desk, link, ReservationServiceClient, list_reservations, request)?;
-        let is_its = |id: &str| link.shop.made(id) || stock::shop_of(id) == Some(&link.name);
-        found.extend(page.reservations.into_iter().filter(|one| is_its(&one.reservation_id)));
-        page_token = page.next_page_token;
-        if page_token.is_empty() {
-            return Ok(found);
-        }
-    }
+        ask!(desk, link, ReservationServiceClient, list_reservations, request)?
+    });
+    found.retain(|one| link.shop.made(&one.reservation_id) || stock::shop_of(&one.reservation_id) == Some(&link.name));
+    Ok(found)
 }
 
 pub(super) async fn extend(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {

@@ -4,13 +4,12 @@
 
 use axum::http::{Method, Request, StatusCode};
 use kit::http::{Client, FetchError, json};
-use kit::keys::from_hex;
 use kit::web::request::encoded;
 use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, rank};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{HOUR_MS, Reason, Reject};
 
 use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble, unreadable};
 use super::objects::{Event, EventObject, Label, NewShipment, ScanForm, Shipment, TrackedShipment, Tracker};
@@ -18,7 +17,6 @@ use super::{Bought, Carrier, CarrierError, Consignment, Files, GatewayError, Set
 
 /// Beginning of the header that signs an event.
 const SIGNED: &str = "hmac-sha256-hex=";
-const HOUR_MS: i64 = 3_600_000;
 /// Rates of one shipment that are tried, while a packer waits.
 const MOST_PURCHASES: usize = 3;
 /// Limit of a response: a shipment with hundreds of rates, or a label's file.
@@ -216,7 +214,7 @@ impl Carrier for EasyPost {
     }
 
     async fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
-        let signed = signature.strip_prefix(SIGNED).and_then(from_hex).unwrap_or_default();
+        let signed = signature.strip_prefix(SIGNED).and_then(|digits| hex::decode(digits).ok()).unwrap_or_default();
         let fits = |secret: &String| {
             hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), body, &signed).is_ok()
         };
