@@ -36,9 +36,11 @@ fn every_package_gets_the_features_of_the_whole_workspace() {
     let whole = features(WITH_TESTS, &["--workspace"]);
     assert!(whole.len() > 100, "{whole:?}");
     let mut builds = vec![("stockmesh".to_owned(), "normal,build")];
-    for manifest in files().iter().filter(|path| path.ends_with("/Cargo.toml")) {
+    let files = files();
+    for manifest in files.iter().filter(|path| path.ends_with("/Cargo.toml")) {
         let parsed: toml::Table = read(manifest).parse().unwrap();
-        if parsed.get("lib").and_then(|lib| lib.get("test")).is_none() {
+        let has_unit_tests = parsed.get("lib").and_then(|lib| lib.get("test")).is_none();
+        if has_unit_tests || files.contains(&manifest.replace("Cargo.toml", "tests/all/main.rs")) {
             builds.push((parsed["package"]["name"].as_str().unwrap().to_owned(), WITH_TESTS));
         }
     }
