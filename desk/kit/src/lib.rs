@@ -15,6 +15,7 @@ pub mod approvals;
 mod capability;
 pub mod config;
 mod desk;
+mod erased;
 pub mod feeds;
 pub mod fleet;
 pub mod governed;
@@ -39,4 +40,5 @@ pub mod writer;
 
 pub use capability::{Capabilities, Capability, Screening, StartError};
 pub use desk::{Authenticator, Desk};
+pub use erased::PendingResult;
 pub use type_map::TypeMap;

@@ -1,6 +1,5 @@
 //! Read connections. Each read runs on its own snapshot.
 
-use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -9,6 +8,7 @@ use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 
+use crate::erased::{Erased, PendingResult, erase};
 use crate::store::{Connection, Location, Purpose, Stop, StoreError, outlast_outage};
 
 /// Reads at a time; more wait.
@@ -16,14 +16,12 @@ const READERS: usize = 8;
 /// Longest wait for the previous batch of lookups, whose connection may hang.
 const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A read, and its result.
-type Read = Box<dyn FnOnce(&Connection) -> Result<Found, Stop> + Send>;
-type Found = Box<dyn Any + Send>;
-type RepeatableRead = Arc<dyn Fn(&Connection) -> Result<Found, Stop> + Send + Sync>;
+type Read = Box<dyn FnOnce(&Connection) -> Result<Erased, Stop> + Send>;
+type RepeatableRead = Arc<dyn Fn(&Connection) -> Result<Erased, Stop> + Send + Sync>;
 
 struct Lookup {
     read: RepeatableRead,
-    reply: oneshot::Sender<Result<Found, Reject>>,
+    reply: oneshot::Sender<Result<Erased, Reject>>,
 }
 
 #[derive(Default)]
@@ -58,14 +56,12 @@ impl Readers {
     ///
     /// # Errors
     /// The refusal of `read`; `NO_ANSWER` while the database is away; `SHUTTING_DOWN` after a fault, which is in the log.
-    pub async fn read<T, F>(&self, read: F) -> Result<T, Reject>
+    pub fn read<T, F>(&self, read: F) -> PendingResult<'_, T>
     where
         T: Send + 'static,
         F: FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
     {
-        // All else is compiled once, not for each read.
-        let found = self.run(Box::new(move |connection| Ok(Box::new(read(connection)?)))).await?;
-        found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
+        PendingResult::new(self.run(Box::new(move |connection| erase(read(connection)))))
     }
 
     /// Like [`Self::read`], for a few rows that many requests look up at once. They share a snapshot, and on PostgreSQL their statements.
@@ -73,15 +69,18 @@ impl Readers {
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub async fn lookup<T, F>(&self, read: F) -> Result<T, Reject>
+    pub fn lookup<T, F>(&self, read: F) -> PendingResult<'_, T>
     where
         T: Send + 'static,
         F: Fn(&Connection) -> Result<T, Stop> + Send + Sync + 'static,
     {
+        PendingResult::new(self.run_in_batch(Arc::new(move |connection| erase(read(connection)))))
+    }
+
+    async fn run_in_batch(&self, read: RepeatableRead) -> Result<Erased, Reject> {
         let (reply, answer) = oneshot::channel();
-        self.join_batch(Lookup { read: Arc::new(move |connection| Ok(Box::new(read(connection)?))), reply });
-        let found = answer.await.map_err(|error| failed(&error))??;
-        found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
+        self.join_batch(Lookup { read, reply });
+        answer.await.map_err(|error| failed(&error))?
     }
 
     fn join_batch(&self, lookup: Lookup) {
@@ -98,7 +97,7 @@ impl Readers {
         let reads: Vec<_> = batch.iter().map(|lookup| Arc::clone(&lookup.read)).collect();
         let is_refused = Arc::new(AtomicBool::new(false));
         let refused = Arc::clone(&is_refused);
-        let read_all = move |connection: &Connection| -> Result<Found, Stop> {
+        let read_all = move |connection: &Connection| -> Result<Erased, Stop> {
             let found = connection.read_each(&reads, |read| match read(connection) {
                 Ok(found) => Ok(Ok(found)),
                 Err(Stop::Reject(reject)) => Ok(Err(reject)),
@@ -109,7 +108,7 @@ impl Readers {
         };
         let found = self.clone().in_turn(Box::new(read_all)).await;
         drop(turn);
-        match found.map(<Box<dyn Any + Send>>::downcast::<Vec<Result<Found, Reject>>>) {
+        match found.map(Erased::downcast::<Vec<Result<Erased, Reject>>>) {
             // An error means that nobody waits any more.
             Ok(Ok(found)) => batch.into_iter().zip(*found).for_each(|(lookup, found)| drop(lookup.reply.send(found))),
             Err(reject)
@@ -127,7 +126,7 @@ impl Readers {
     }
 
     /// Queues a read in its own task. Otherwise a caller that stopped polling would hold the turn, blocking all other reads and its own next read.
-    async fn run(&self, read: Read) -> Result<Found, Reject> {
+    async fn run(&self, read: Read) -> Result<Erased, Reject> {
         // A read that still waits ends with its caller.
         let mut task = JoinSet::new();
         task.spawn(self.clone().in_turn(read));
@@ -135,7 +134,7 @@ impl Readers {
         ended.map_err(|error| failed(&error))?
     }
 
-    async fn in_turn(self, read: Read) -> Result<Found, Reject> {
+    async fn in_turn(self, read: Read) -> Result<Erased, Reject> {
         let Self { location, idle, reads, lookups: _ } = self;
         let submitted = Instant::now();
         let permit = reads.acquire_owned().await.map_err(|error| failed(&error))?;

@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 use stockmesh_types::Reject;
 use tokio::sync::{mpsc, oneshot};
 
-use super::Output;
+use crate::erased::Erased;
 use crate::store::postgres::Session;
 use crate::store::postgres::locks::SOME_KEYS;
 use crate::store::{
@@ -20,9 +20,9 @@ use crate::store::{
 /// Pieces of work in one transaction. Each takes a few of the server's locks, of which it has 64 for each connection.
 const MAX_BATCH: usize = 64;
 
-pub(super) type Change = Arc<dyn Fn(&Connection) -> Result<Output, Stop> + Send + Sync>;
+pub(super) type Change = Arc<dyn Fn(&Connection) -> Result<Erased, Stop> + Send + Sync>;
 /// `None`: the work is handed back.
-type Outcome = Option<Result<Output, Reject>>;
+type Outcome = Option<Result<Erased, Reject>>;
 
 struct KeyedWork {
     locks: Vec<i64>,

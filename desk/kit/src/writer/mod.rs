@@ -9,7 +9,6 @@
 
 mod keyed;
 
-use std::any::Any;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -19,6 +18,7 @@ use std::time::Instant;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::erased::{Erased, PendingResult, erase};
 use crate::jobs::take_enqueued;
 use crate::restore_log;
 use crate::standby::Capture;
@@ -33,9 +33,8 @@ const MAX_SHARED_BATCH: usize = 60;
 
 /// A check before a piece of work, in its transaction.
 pub type Guard = Arc<dyn Fn(&Connection) -> Result<(), Stop> + Send + Sync>;
-type Output = Box<dyn Any + Send>;
-type Change = Box<dyn FnOnce(&Connection) -> Result<Output, Stop> + Send>;
-type Reply = oneshot::Sender<Result<Output, Reject>>;
+type Change = Box<dyn FnOnce(&Connection) -> Result<Erased, Stop> + Send>;
+type Reply = oneshot::Sender<Result<Erased, Reject>>;
 
 struct Work {
     change: Change,
@@ -66,14 +65,12 @@ impl Writer {
     ///
     /// # Errors
     /// The refusal of `work`; `SHUTTING_DOWN`; `NO_ANSWER` if the database was lost, and then the work may have taken effect.
-    pub async fn run<T, F>(&self, work: F) -> Result<T, Reject>
+    pub fn run<T, F>(&self, work: F) -> PendingResult<'_, T>
     where
         T: Send + 'static,
         F: FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
     {
-        // All else is compiled once, not for each piece of work.
-        let output = self.submit(Box::new(move |connection| Ok(Box::new(work(connection)?)))).await?;
-        output.downcast().map(|output| *output).map_err(|_| gone())
+        PendingResult::new(self.submit(Box::new(move |connection| erase(work(connection)))))
     }
 
     /// Like [`Self::run`], for work on rows that `keys` identify, such as an order and its customer. Any two pieces of keyed work that could
@@ -84,16 +81,15 @@ impl Writer {
     ///
     /// # Errors
     /// As [`Self::run`].
-    pub async fn run_keyed<T, F>(&self, keys: &[Vec<u8>], work: F) -> Result<T, Reject>
+    pub fn run_keyed<'a, T, F>(&'a self, keys: &'a [Vec<u8>], work: F) -> PendingResult<'a, T>
     where
         T: Send + 'static,
         F: Fn(&Connection) -> Result<T, Stop> + Send + Sync + 'static,
     {
-        let output = self.submit_keyed(keys, Arc::new(move |connection| Ok(Box::new(work(connection)?)))).await?;
-        output.downcast().map(|output| *output).map_err(|_| gone())
+        PendingResult::new(self.submit_keyed(keys, Arc::new(move |connection| erase(work(connection)))))
     }
 
-    async fn submit_keyed(&self, keys: &[Vec<u8>], work: keyed::Change) -> Result<Output, Reject> {
+    async fn submit_keyed(&self, keys: &[Vec<u8>], work: keyed::Change) -> Result<Erased, Reject> {
         if let Some(queue) = self.keyed.as_ref().filter(|_| !self.closed.load(Ordering::Relaxed)) {
             let (work, guard) = (Arc::clone(&work), self.guard.clone());
             let guarded: keyed::Change = Arc::new(move |connection| {
@@ -107,7 +103,7 @@ impl Writer {
         self.submit(Box::new(move |connection| work(connection))).await
     }
 
-    async fn submit(&self, work: Change) -> Result<Output, Reject> {
+    async fn submit(&self, work: Change) -> Result<Erased, Reject> {
         let (reply, answer) = oneshot::channel();
         let (closed, guard) = (Arc::clone(&self.closed), self.guard.clone());
         let change: Change = Box::new(move |connection| {
@@ -300,7 +296,7 @@ fn write(
 }
 
 /// Runs one piece of work, and undoes it if it is refused. An error ends the whole batch.
-fn attempt(connection: &Connection, change: Change) -> Result<Result<Output, Reject>, StoreError> {
+fn attempt(connection: &Connection, change: Change) -> Result<Result<Erased, Reject>, StoreError> {
     let savepoint = connection.transaction()?;
     let refusal = match change(connection).and_then(|output| Ok(savepoint.settle().map(|()| output)?)) {
         Ok(output) => return savepoint.commit().map(|()| Ok(output)),
