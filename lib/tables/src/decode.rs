@@ -53,7 +53,7 @@ impl Guess {
     }
 }
 
-/// Decodes a file in UTF-8, in UTF-16 with a byte order mark, or in Windows-1252.
+/// Decodes a file in UTF-8, in UTF-16 with a byte order mark, in the code page that it declares, or in Windows-1252.
 ///
 /// # Errors
 /// The file is empty, or is not text.
@@ -61,8 +61,10 @@ pub fn decode(bytes: &[u8]) -> Result<Decoded, Fault> {
     if let Some((_, why)) = NO_TEXT.iter().find(|(begins, _)| bytes.starts_with(begins)) {
         return Err(Fault::file(*why));
     }
+    let declared = any_specified_encoding(bytes, HEADER).filter(|name| !name.starts_with("utf") && *name != "ascii");
+    let code_pages = declared.filter(|name| !WESTERN.contains(name)).map_or(WESTERN, |name| [name; 2]);
     let options = DetectionOptions {
-        cp_isolation: ["utf_8", "utf_16"].into_iter().chain(WESTERN).map(str::to_owned).collect(),
+        cp_isolation: ["utf_8", "utf_16"].into_iter().chain(code_pages).map(str::to_owned).collect(),
         // The first encoding that fits wins. Statistics of prose would change `£` and `™` in tables, and so would a `<meta charset>` in a cell.
         chunk_size: 0,
         steps: 1,
@@ -79,8 +81,7 @@ pub fn decode(bytes: &[u8]) -> Result<Decoded, Fault> {
     if text.trim().is_empty() {
         return Err(Fault::file("the file is empty"));
     }
-    let is_declared = || any_specified_encoding(bytes, HEADER).is_some_and(|name| WESTERN.contains(&name));
-    let guess = (WESTERN.contains(&encoding) && !is_declared()).then(|| Guess::of(bytes));
+    let guess = (WESTERN.contains(&encoding) && declared.is_none()).then(|| Guess::of(bytes));
     // Some systems write an accent as a letter of its own: names would differ that look alike.
     let has_accents = text.chars().any(|letter| matches!(letter, '\u{300}'..='\u{36f}'));
     Ok(Decoded { text: if has_accents { text.nfc().collect() } else { text.to_owned() }, guess })
@@ -112,10 +113,12 @@ mod tests {
             "Co\u{302}me".as_bytes(),
             "<?xml encoding='ISO-8859-1'?>Côme".as_bytes(),
             b"<?xml encoding=\"ISO-8859-1\"?>C\xf4me",
+            b"<?xml encoding=\"macintosh\"?>C\x99me",
             b"OFXHEADER:100\r\nENCODING:USASCII\r\nCHARSET:1252\r\n\r\n<OFX>C\xf4me",
         ] {
             assert_eq!(text(bytes).unwrap().rsplit('>').next(), Some("Côme"), "{bytes:?}");
         }
+        assert_eq!(text(b"CHARSET:1250\n\xe8aj").unwrap(), "CHARSET:1250\nčaj");
     }
 
     #[test]
@@ -145,7 +148,6 @@ mod tests {
             (b"\xef\xbb\xbf \r\n", "the file is empty"),
             (b"name\nC\xf4me\n", not_utf8),
             (b"<?xml encoding='UTF-8'?>\nC\xf4me", not_utf8),
-            (b"<?xml encoding='windows-1250'?>\n\xe8aj", not_utf8),
             (b"\xff\xfen\0a", no_text),
             (b"n\0a\0", no_text),
             (b"%PDF-1.7", "it is a PDF document: export the table that it was made from"),
