@@ -161,7 +161,7 @@ impl Import<'_> {
     pub async fn run<I: Importer>(&self, importer: &I, mut sheet: Sheet<I::Row>) -> Result<(), Failure> {
         let (mut plan, is_accepted) = sheet.check(self.skips(), async |sheet| importer.check(sheet).await).await?;
         self.write_bad_rows(&sheet)?;
-        let planned = plan.steps.iter().flatten().map(|(units, _)| units).sum();
+        let planned: usize = plan.steps.iter().flatten().map(|(units, _)| units).sum();
         if self.dry_run || !is_accepted {
             self.report(I::UNIT, "would be ", planned, &plan, &sheet.faults);
             return if is_accepted { Ok(()) } else { Err(self.refusal(sheet)) };
@@ -269,7 +269,7 @@ fn bad_rows(faults: &[Fault]) -> usize {
 
 fn problem(Fault { line, column, message }: &Fault) -> Value {
     let parts = message.strip_suffix(']').and_then(|rest| rest.rsplit_once(" ["));
-    let (message, reason) = parts.unwrap_or((message, "INVALID_ROW"));
+    let (message, reason) = parts.unwrap_or((message.as_str(), "INVALID_ROW"));
     json!({ "line": line, "field": column, "reason": reason, "message": message })
 }
 
@@ -337,7 +337,7 @@ mod tests {
     /// Imports `items.csv` of a folder. Returns the booked items, and the failure.
     fn run(folder: &Path, items: &str, bad_rows: Option<&str>, dry_run: bool) -> (String, String) {
         let (path, service) = (folder.join("items.csv"), Service::default());
-        std::fs::write(&path, format!("item\n{}\n", items.replace(' ', "\n"))).unwrap();
+        std::fs::write(&path, format!("item,#note\n{},x\n", items.replace(' ', ",x\n"))).unwrap();
         let flags = TableFlags { skip_bad_rows: bad_rows.map(|name| folder.join(name)), ..TableFlags::default() };
         let import = Import { path: &path, flags: &flags, dry_run, output: OutputFormat::Csv };
         let sheet = import.read(|opened, options| {
@@ -366,7 +366,7 @@ mod tests {
             assert_eq!(failed.is_empty(), failure.is_empty(), "{items}: {failed}");
         }
         let written = std::fs::read_to_string(folder.path().join("bad.csv")).unwrap();
-        assert_eq!(written.lines().skip(1).collect::<Vec<_>>(), ["3,late,LATE", "4,no,BAD"]);
+        assert_eq!(written.lines().skip(1).collect::<Vec<_>>(), ["3,late,LATE,x", "4,no,BAD,x"]);
     }
 
     #[test]
