@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use desk_orders::orders::list::fulfilments::HOUR_MS;
 use desk_orders::orders::order_address;
 use desk_orders::orders::pages::GET;
 use futures::stream::{self, StreamExt};
@@ -20,7 +19,7 @@ use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::OrderListView;
 use stockmesh_proto::coordinator::v1::NodeWorkload;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{HOUR_MS, Reason, Reject};
 
 use super::risk::Cause;
 use super::sites::{self, Site, collection_day};

@@ -2,8 +2,9 @@
 //!
 //! Must not know: the clock, pages.
 
-use desk_orders::orders::list::fulfilments::{HOUR_MS, SiteRecord};
+use desk_orders::orders::list::fulfilments::SiteRecord;
 use stockmesh_proto::coordinator::v1::NodeWorkload;
+use stockmesh_types::HOUR_MS;
 
 /// Time before a cut-off in which a risk is urgent. A move needs that long to be picked and packed elsewhere.
 const URGENT_MS: i64 = 2 * HOUR_MS;

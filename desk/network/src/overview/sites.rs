@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use desk_base::sites::{closure_at, kind_words};
-use desk_orders::orders::list::fulfilments::{self, HOUR_MS, SiteRecord};
+use desk_orders::orders::list::fulfilments::{self, SiteRecord};
 use futures::future::join_all;
 use jiff::Timestamp;
 use kit::store::{Connection, StoreError, from_row, params};
@@ -21,7 +21,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_service::all_pages;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{BusinessDate, DAY_MS, LogTime, Reject};
+use stockmesh_types::{BusinessDate, DAY_MS, HOUR_MS, LogTime, Reject};
 
 use super::risk::{Risk, Work, assess};
 
