@@ -11,6 +11,7 @@ use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_types::chain::unsealed;
 use stockmesh_types::{FeedId, chain_hash};
 
+use crate::seals::countersigner;
 use crate::store::{ArchivedChunk, ArchivedFeed, Batch, Reader, Store, StoreError, document_in, erased_journal};
 
 /// Why the books can't be recomputed.
@@ -35,6 +36,8 @@ const PAGE: usize = 1_000;
 /// Recomputed books.
 pub(crate) struct Anew {
     pub(crate) books: Books<Store>,
+    /// The keys that countersigned sealed entries.
+    pub(crate) seal_keys: BTreeSet<Vec<u8>>,
     heads: BTreeMap<FeedId, Head>,
     /// Facts since the last write.
     waiting: usize,
@@ -95,9 +98,10 @@ pub(crate) fn post_all(
     by: impl Fn(Settings) -> Settings,
     mut told: impl FnMut(u64),
 ) -> Result<Result<Anew, String>, FoldError> {
-    let store = Store::open(folder, &reader.finance_id()?)?.without_syncs()?;
+    let finance_id = reader.finance_id()?;
+    let store = Store::open(folder, &finance_id)?.without_syncs()?;
     let books = Books::open(store, by(Settings::default()))?;
-    let mut made = Anew { books, heads: BTreeMap::new(), waiting: 0 };
+    let mut made = Anew { books, seal_keys: BTreeSet::new(), heads: BTreeMap::new(), waiting: 0 };
     let mut settings = reader.posting_settings()?.into_iter().peekable();
     let (mut after, mut facts, mut sealed) = (0, 0, BTreeSet::new());
     while let Some(chunk) = reader.arrival_after(after)? {
@@ -111,7 +115,7 @@ pub(crate) fn post_all(
         if let Err(detail) = made.post(&chunk)? {
             return Ok(Err(detail));
         }
-        follow_seals(&mut sealed, &chunk);
+        follow_seals(&mut sealed, &mut made.seal_keys, &finance_id, &chunk);
         facts += chunk.bodies.len() as u64;
         told(facts);
     }
@@ -122,11 +126,20 @@ pub(crate) fn post_all(
     Ok(Ok(made))
 }
 
-/// Adds a row's sealed entries, and removes those that its erasures name.
-fn follow_seals(sealed: &mut BTreeSet<(FeedId, u64)>, row: &ArchivedChunk) {
+/// Adds a row's sealed entries, and removes those that its erasures name. Of a countersigned entry it adds only the key.
+fn follow_seals(
+    sealed: &mut BTreeSet<(FeedId, u64)>,
+    keys: &mut BTreeSet<Vec<u8>>,
+    finance_id: &str,
+    row: &ArchivedChunk,
+) {
     let is_office = row.feed.participant.starts_with("office/");
     for (seq, body) in (row.first_seq..).zip(&row.bodies) {
-        sealed.extend(unsealed(body).map(|_| (row.feed.clone(), seq)));
+        if let Some(key) = countersigner(finance_id, body) {
+            keys.insert(key);
+        } else if unsealed(body).is_some() {
+            sealed.insert((row.feed.clone(), seq));
+        }
         if is_office
             && !sealed.is_empty()
             && let Some(Document::CustomerDetailsErased(erased)) = document_in(body)

@@ -36,6 +36,8 @@ pub struct Fold {
     pub impossible: String,
     /// Differences; empty: none.
     pub findings: Vec<Finding>,
+    /// The keys that countersigned entries which arrived sealed.
+    pub seal_keys: BTreeSet<Vec<u8>>,
 }
 
 impl Fold {
@@ -73,7 +75,7 @@ pub fn fold(reader: &Reader, scratch: &Path, mut progress: impl FnMut(u64, u64))
             },
         )?;
         match made {
-            Ok(made) => drop(made),
+            Ok(made) => result.seal_keys = made.seal_keys,
             Err(detail) => {
                 result.wrong(detail);
                 return Ok(result);

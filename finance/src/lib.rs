@@ -46,6 +46,7 @@ mod payments;
 pub mod queries;
 pub mod receivables;
 pub mod sales;
+mod seals;
 pub mod serve;
 pub mod signing;
 pub mod store;

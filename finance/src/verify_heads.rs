@@ -1,6 +1,8 @@
 //! Verifies signed heads of the journal's hash chain against the journal. It checks the heads stored in the books' file, and heads that were kept
 //! elsewhere.
 
+use std::collections::BTreeSet;
+
 use crate::signing::is_signed;
 use crate::store::{Finding, Reader, SignedHead, StoreError};
 
@@ -86,4 +88,10 @@ pub fn check_kept(reader: &Reader, kept: &[KeptHead], findings: &mut Vec<Finding
         }
     }
     Ok(())
+}
+
+/// Only the key of a kept head may vouch for an entry that arrived sealed.
+pub(crate) fn check_seal_keys(kept: &[KeptHead], keys: &BTreeSet<Vec<u8>>) -> Option<Finding> {
+    let is_known = |key: &Vec<u8>| kept.is_empty() || kept.iter().any(|kept| kept.signed.public_key == *key);
+    (!keys.iter().all(is_known)).then(|| wrong("a sealed entry was signed with a key that no kept head has".to_owned()))
 }

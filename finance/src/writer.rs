@@ -37,6 +37,7 @@ use crate::fold::FoldError;
 use crate::office::Author;
 pub use crate::office::Handed;
 use crate::office::OfficeFeed;
+use crate::seals::countersigned;
 use crate::signing::Signer;
 use crate::store::{Batch, Reader, SignedHead, Store, StoreError};
 
@@ -550,7 +551,9 @@ impl State {
                 Err(error) => return Ok(Err(error.into())),
             };
             let source = Source { feed: feed.clone(), seq: entry.seq };
-            match self.books.post(&source, &entry.body, &body, batch.arrived_time_ms) {
+            let signed = countersigned(&self.signer, &head.hash, &feed, entry);
+            let archived = signed.as_ref().unwrap_or(&entry.body);
+            match self.books.post(&source, archived, &body, batch.arrived_time_ms) {
                 Ok(()) => {}
                 Err(PostError::Fault(fault)) => return Err(fault.into()),
                 Err(unknown @ PostError::UnknownFact(_)) => {
@@ -559,7 +562,7 @@ impl State {
                 }
             }
             head = next;
-            batch.arrivals.push(&feed, head, &entry.body);
+            batch.arrivals.push(&feed, head, archived);
             batch.cursors.insert(feed.clone(), head);
         }
         Ok(Ok(head))

@@ -16,7 +16,7 @@ use crate::arrivals::Log;
 use crate::backup::file;
 use crate::fold::{Fold, fold};
 use crate::store::{FileState, Finding, SignedHead, Verification, doubt_of, open_reader, verify as verify_books};
-use crate::verify_heads::{KeptHead, check_kept, check_signed};
+use crate::verify_heads::{KeptHead, check_kept, check_seal_keys, check_signed};
 
 /// Entries or facts between two progress lines.
 const PROGRESS: u64 = 500_000;
@@ -122,8 +122,9 @@ pub(super) fn verify(
     });
     let recomputed = match again.transpose() {
         Ok(None) => "left out".to_owned(),
-        Ok(Some(Fold { facts, impossible, findings: differences })) => {
+        Ok(Some(Fold { facts, impossible, findings: differences, seal_keys })) => {
             findings.extend(differences);
+            findings.extend(check_seal_keys(&kept, &seal_keys));
             if impossible.is_empty() {
                 format!("{facts} facts posted anew")
             } else {

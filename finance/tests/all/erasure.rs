@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use rusqlite::Connection;
-use stockmesh_finance::store::FILE_NAME;
+use stockmesh_finance::fold::fold;
+use stockmesh_finance::store::{FILE_NAME, open_reader};
 use stockmesh_finance_core::Settings;
 use stockmesh_proto::common::v1::{HoldReason, OrderHold, PaymentTerms};
 use stockmesh_proto::entry::Head;
@@ -16,7 +17,8 @@ use stockmesh_proto::feed::v1::{
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;
-use stockmesh_types::{FeedId, LegalEntity, mention};
+use stockmesh_types::chain::sealed;
+use stockmesh_types::{ChainHash, FeedId, LegalEntity, mention};
 use tonic::transport::Channel;
 
 use crate::billing::{CONFIG, issuer};
@@ -185,4 +187,31 @@ fn an_erased_customer_stays_only_on_invoices_and_the_books_keep_their_hashes() {
         let (code, text) = verify(books);
         assert!(code != Some(0) && text.contains("hash"), "{text}");
     }
+}
+
+#[test]
+fn an_entry_that_arrived_sealed_verifies_until_it_is_changed_under_a_new_seal() {
+    let (dir, scratch) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut keeper = Keeper::new(dir.path(), Settings::default());
+    // Nothing is posted from it, so only the signature can tell a change.
+    let hold = Some(OrderHold { reason: HoldReason::Review.into(), ..OrderHold::default() });
+    keeper.send_sealed("coordinator/1", Fact::OrderHeld(OrderHeld { order_id: "O1".into(), hold }), "2026-01-02");
+    keeper.send("node/dc-1", received("R1", "A", 100, 5_000), "2026-01-03");
+    keeper.send_sealed("node/dc-1", received("R2", "A", 1, 50), "2026-01-03");
+    keeper.send("coordinator/1", registered("dc-1", "uk"), "2026-01-03");
+    keeper.end();
+    let reader = open_reader(dir.path()).unwrap();
+    let verified = || fold(&reader, scratch.path(), |_, _| {}).unwrap();
+    let whole = verified();
+    assert_eq!((whole.facts, whole.seal_keys.len(), whole.findings), (4, 1, Vec::new()));
+
+    let row = reader.arrival_after(0).unwrap().unwrap();
+    let changed = sealed(&ChainHash::START, &row.feed, 1, &row.bodies[0], |body| {
+        let order = body.windows(2).position(|bytes| bytes == b"O1").unwrap();
+        body[order + 1] = b'2';
+    });
+    let bodies = [u32::try_from(changed.len()).unwrap().to_be_bytes().to_vec(), changed].concat();
+    let file = Connection::open(dir.path().join(FILE_NAME)).unwrap();
+    file.execute("UPDATE archive SET bodies = ?1 WHERE id = 1", [bodies]).unwrap();
+    assert!(verified().findings[0].detail.contains("changed under its hash"));
 }

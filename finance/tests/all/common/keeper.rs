@@ -12,7 +12,8 @@ use stockmesh_finance_core::period::Period;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{CloseOutcome, FeedEntry, PeriodMarked, PeriodSoftClosed};
-use stockmesh_types::{BusinessDate, FeedId, LegalEntity, Principal, PrincipalKind, Reject};
+use stockmesh_types::chain::sealed;
+use stockmesh_types::{BusinessDate, ChainHash, FeedId, LegalEntity, Principal, PrincipalKind, Reject};
 
 use super::facts::{Feeds, request_id};
 use super::{Chains, start_with};
@@ -58,6 +59,15 @@ impl Keeper {
     /// A fact that happened at noon of a day.
     pub fn send(&mut self, participant: &str, fact: Fact, business_date: &str) {
         self.send_at(participant, fact, day(business_date).days() * DAY_MS + DAY_MS / 2);
+    }
+
+    /// A fact that its source has sealed.
+    pub fn send_sealed(&mut self, participant: &str, fact: Fact, business_date: &str) {
+        let heads = self.chains.heads().clone();
+        self.send(participant, fact, business_date);
+        let (feed, entry) = self.waiting.get_mut().last_mut().unwrap();
+        let previous = heads.get(&*feed).map_or(ChainHash::START, |head| head.hash);
+        entry.body = sealed(&previous, feed, entry.seq, &entry.body, |_| {}).into();
     }
 
     pub fn send_at(&mut self, participant: &str, mut fact: Fact, time_ms: i64) {
