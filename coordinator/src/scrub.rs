@@ -1,7 +1,4 @@
 //! The disk work of a scrub, in short steps. The driver says when they run.
-//!
-//! Limits: holds' notes stay in the feeds until those expire. Finance's feed has them, and finance's `verify` refuses a sealed entry that none of
-//! its own erasures names.
 
 use std::sync::Arc;
 
@@ -15,7 +12,7 @@ use stockmesh_types::exception::REOPENED;
 
 use crate::fault::Fault;
 use crate::machine::{Machine, SharedState};
-use crate::outbox::{Erasure, Outbox};
+use crate::outbox::{Erasure, Outbox, reads_again};
 use crate::storage::log::DiskLog;
 use crate::storage::snapshots::{Place, Snapshots};
 use crate::taking::{Pace, Spread};
@@ -45,14 +42,14 @@ impl ScrubJob {
             self.log.scrub()?;
             self.snapshots.remove_before(Place { index, term: 0 })?;
             pieces.retire_packs();
-            let desks = {
+            let retained = {
                 let state = self.state.read();
-                // Below this level a desk or a replica may be of a release that knows no seals.
+                // Below this level a reader or a replica may be of a release that knows no seals.
                 let may_seal =
                     state.feature_level() >= required_feature_level(&command::Kind::EraseNotes(EraseNotes::default()));
-                state.feed_heads().filter(|one| may_seal && one.feed.destination.starts_with("desk/")).collect()
+                state.feed_heads().filter(|one| may_seal && reads_again(&one.feed.destination)).collect()
             };
-            self.feeds = Some(self.outbox.begin_erasure(desks)?);
+            self.feeds = Some(self.outbox.begin_erasure(retained)?);
         }
         if let Some(feeds) = &mut self.feeds
             && !feeds.step(&|body| without_erased_words(body, &self.state))?
@@ -65,7 +62,8 @@ impl ScrubJob {
     }
 }
 
-/// An entry without the words that its exception no longer has; `None`: it has none. An evicted exception has none left, and no erasure would find it.
+/// An entry without the words that its exception or closed order no longer has; `None`: it has none. An evicted exception has none left, and no
+/// erasure would find it.
 fn without_erased_words(body: &[u8], state: &SharedState) -> Option<Vec<u8>> {
     let known = |id: &str| id.parse().ok().and_then(|number| state.read().exception(number)).unwrap_or_default();
     let mut body = EntryBody::decode(body).ok()?;
@@ -76,6 +74,10 @@ fn without_erased_words(body: &[u8], state: &SharedState) -> Option<Vec<u8>> {
         Fact::ExceptionRaised(fact) if !known(&fact.exception_id).description.contains(REOPENED) => {
             let first = fact.description.find(REOPENED)?;
             fact.description.split_off(first)
+        }
+        // A restored group takes an open order's holds from finance's copy.
+        Fact::OrderHeld(fact) if !state.read().is_order_open(&fact.order_id) => {
+            std::mem::take(&mut fact.hold.as_mut()?.note)
         }
         _ => return None,
     };

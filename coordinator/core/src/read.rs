@@ -58,6 +58,12 @@ impl State {
         self.order_at(self.orders.by_id(id.as_str())?)
     }
 
+    /// Whether an order has units that neither shipped nor were cancelled.
+    #[must_use]
+    pub fn is_order_open(&self, id: &str) -> bool {
+        self.orders.by_id(id).is_some_and(|order| !self.is_over(order))
+    }
+
     /// An order in its current state, by the dense index that answers use.
     #[must_use]
     pub fn order_at(&self, index: u32) -> Option<api::OrderStatus> {

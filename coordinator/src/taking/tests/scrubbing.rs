@@ -141,6 +141,19 @@ fn a_scrub_takes_only_erased_words_out_of_a_desks_feed() {
 }
 
 #[test]
+fn a_holds_note_leaves_the_feeds_once_its_order_is_closed() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = erased(folder.path());
+    finish(begin_scrub(&replica));
+    let feeds = ["outbox/desk.main", "outbox/finance.main"];
+    assert_eq!(feeds.map(|name| files_with(&folder.path().join(name), "ask Erin").len()), [1; 2]);
+    let told = told_to_desk(&replica);
+    replica.commit(Kind::CancelOrder(raft_log::CancelOrder { order_id: "O0".into(), lines: Vec::new() }));
+    finish(begin_scrub(&replica));
+    assert_eq!((files_with(folder.path(), "Erin"), told_to_desk(&replica)), (Vec::new(), told));
+}
+
+#[test]
 fn a_crash_at_any_step_of_a_scrub_loses_nothing_and_the_next_scrub_erases_the_rest() {
     let folder = tempfile::tempdir().unwrap();
     let mut replica = erased(folder.path());
