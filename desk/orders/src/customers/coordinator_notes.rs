@@ -1,7 +1,8 @@
 //! Has the coordinator erase the words about erased people: earlier releases and its own callers put them there.
 //!
 //! The task goes through the coordinator's few texts, not the many erasures. So it covers earlier erasures and restored groups, and adds
-//! nothing to the Raft log unless it finds words. After an erasure it also looks for the people's details in texts about no order of theirs.
+//! nothing to the Raft log unless it finds words. After an erasure it also looks for the people's details in texts about no order of theirs, and
+//! starts a scrub.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,8 +51,14 @@ pub(super) fn tasks(desk: &Arc<Desk>) -> [Task; 2] {
 }
 
 async fn search(desk: Arc<Desk>, mentions: BTreeSet<u64>) -> Result<Next, Cause> {
+    let is_last = desk.readers.read(|connection| Ok(queue().all(connection)?.len() <= 1)).await?;
+    let mut done = erase_all(&desk, Arc::new(mentions)).await;
+    // Ended holds' notes are only in old files, and any `EraseNotes` starts a scrub. One serves all the searches that retention queues.
+    if done.is_ok() && is_last {
+        done = send(&desk, Vec::new(), Vec::new()).await;
+    }
     // The hourly step reports why the coordinator can't do it.
-    Ok(erase_all(&desk, Arc::new(mentions)).await.map_or_else(|_| Next::At(now_ms() + PAUSE_MS), |()| Next::Done))
+    Ok(done.map_or_else(|_| Next::At(now_ms() + PAUSE_MS), |()| Next::Done))
 }
 
 async fn step(desk: &Arc<Desk>) -> Result<Pace, Cause> {
@@ -138,7 +145,11 @@ async fn erase(desk: &Desk, exception_numbers: Vec<u64>, refund_ids: Vec<String>
     if exception_numbers.is_empty() && refund_ids.is_empty() {
         return Ok(());
     }
+    send(desk, exception_numbers, refund_ids).await
+}
+
+async fn send(desk: &Desk, exception_numbers: Vec<u64>, refund_ids: Vec<String>) -> Result<(), Reject> {
     let request = &EraseNotesRequest { request_id: new_request_id(), exception_numbers, refund_ids };
-    let send = |channel| async move { ExceptionServiceClient::new(channel).erase_notes(request.clone()).await };
-    desk.coordinator.call(send).await.map(drop).map_err(|status| refusal(&status))
+    let call = |channel| async move { ExceptionServiceClient::new(channel).erase_notes(request.clone()).await };
+    desk.coordinator.call(call).await.map(drop).map_err(|status| refusal(&status))
 }
