@@ -13,8 +13,7 @@ from urllib.parse import urlencode, urlsplit
 
 from tests.support.checks import eventually as eventually
 from tests.support.checks import expect as expect
-from tests.support.launcher import PASSPHRASE as PASSPHRASE
-from tests.support.launcher import Shop as Shop
+from tests.support.launcher import Shop
 from tests.support.office_staff import Session
 
 # These tell of the backup itself, and of the sign-in after it.

@@ -34,10 +34,11 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
 from cryptography.hazmat.primitives.hashes import SHA256, Hash
 from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
-from tests.support.floor_user import FloorUser
-from tests.support.page_user import PageUser
 from tests.scenarios.operations.released_business import IMAGES, unpacked
-from tests.support.sample_business import PASSPHRASE, Shop, eventually, expect
+from tests.support.checks import eventually, expect
+from tests.support.floor_user import FloorUser
+from tests.support.launcher import PASSPHRASE, Shop
+from tests.support.page_user import PageUser
 
 HOME = {"lines": ["77 Quillfeather Row"], "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "GB"}
 ERIN: dict[str, Any] = {"name": "Erin Zabriskie", "email": "ezab@forgotten.example", "phone": "+44 1632 960871", "address": HOME}
@@ -119,7 +120,7 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 class Scene:
     def __init__(self, shop: Shop) -> None:
         self.shop, self.orders, self.customer = shop, ["WEB-1001", OTHERS_ORDER, "TRADE-1014"], ""
-        self.owner = PageUser(f"http://{shop.settings('desk')['pages']['listen']}")
+        self.owner = PageUser(shop.address.rstrip("/"))
         self.owner.submit("/sign-in", {"name": shop.name, "password": shop.password})
         sample = json.loads((shop.folder / "sample.json").read_text())
         badge = sample["badges"][1]
@@ -365,6 +366,19 @@ class Scene:
         file = self.owner.call("CustomerListService/DownloadCustomer", {"customer_id": self.customer})["json"]
         expect(all(words in file for words in (ERIN["phone"], ABOUT_ERIN, "is ill", "till-1.9-0001")), f"the download lacks a part: {file}")
 
+    def hold_at_the_coordinator(self) -> None:
+        """The note enters the Raft log, and the feeds to finance and the desk."""
+        self.order("E-3", ERIN, "Ask first")
+        hold = json.dumps({"order_id": "E-3", "reason": "fraud", "note": "Erin Zabriskie disowns it"})
+        self.shop.service("coordinator-1", "call", "OrderHoldService/HoldOrder", "--json", hold)
+
+        def lacking() -> list[str]:
+            found = self.places("zabriskie disowns")
+            return [place for place in ("outbox/finance", "outbox/desk", "books.sqlite", "desk.sqlite") if not any(place in one for one in found)]
+
+        eventually("the hold's note", lacking)
+        self.cancel("E-3")
+
     def erase_customers(self) -> None:
         backup = self.shop.folder.parent / "new.backup"
         self.shop.run("backup", str(backup), "--encrypt")
@@ -374,13 +388,14 @@ class Scene:
         expect(not any("coordinator" in one or "/node-" in one for one in found), f"the customer is beyond erasure or plain at a site: {found}")
         expect(any("decrypted" in one for one in self.places(OF_AMARA)), "no site has the released customer")
         backup.unlink()
+        self.hold_at_the_coordinator()
         amara = self.owner.call("CustomerService/FindCustomers", {"query": "amara.okafor@example.com"})["customers"][0]["customer_id"]
         for order_id in re.findall(r'href="/orders/(WEB-\d+)"', self.owner.request(f"/customers/{amara}/erase")[1]):
             self.cancel(order_id)
         for customer in (self.customer, amara, "dales-outfitters"):
             self.erase(customer)
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
-        eventually("the erased customers", lambda: self.places(everybody))
+        eventually("the erased customers", lambda: self.places(everybody), seconds=180)
         expect("[erased]" in self.owner.open(f"/orders/{OTHERS_ORDER}"), "the note on another customer's order is gone")
         eventually("the coordinator's own words", lambda: self.places(STRAIGHT.lower()), seconds=180)
         expect(all("[erased]" in text for text in self.exported_cash_notes()), "an export keeps the cash note")
