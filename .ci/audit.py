@@ -17,7 +17,7 @@ from typing import Any
 
 ALLOWED = {
     "0BSD", "Apache-2.0", "Apache-2.0 WITH LLVM-exception", "BSD-2-Clause", "BSD-3-Clause", "CC0-1.0", "CDLA-Permissive-2.0",
-    "ISC", "MIT", "MIT-0", "Unicode-3.0", "Unlicense", "Zlib",
+    "ISC", "MIT", "MIT-0", "Unicode-3.0", "Unicode-DFS-2016", "Unlicense", "Zlib",
 }  # fmt: skip
 # Advisories that we ship with, and why.
 ACCEPTED: dict[str, str] = tomllib.loads(Path(__file__).with_name("accepted-advisories.toml").read_text())
