@@ -2,14 +2,15 @@
 
 use std::sync::{Arc, OnceLock};
 
-use stockmesh_coordinator_core::{Answer, validate};
+use stockmesh_coordinator_core::{Answer, required_feature_level, validate};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::feed_service_server::FeedService;
 use stockmesh_proto::feed::v1::{FeedEntry, FeedRef, PullRequest, PullResponse, PushRequest, PushResponse};
-use stockmesh_proto::raft::v1::{ApplyFacts, Command, NoteLateFacts, command};
+use stockmesh_proto::raft::v1::{ApplyFacts, Command, EraseNotes, NoteLateFacts, command};
 use stockmesh_service::Caller;
 use stockmesh_service::link::{FeedSink, FeedSource, HelloInfo, LinkError, serve_pull, serve_push};
 use stockmesh_service::status::{not_leader, to_status};
+use stockmesh_types::chain::unsealed;
 use stockmesh_types::{FeedId, NodeId, Principal, PrincipalKind, Reason, Reject};
 use tokio::sync::watch;
 use tokio_stream::wrappers::ReceiverStream;
@@ -107,6 +108,11 @@ fn node_of(feed: &FeedId) -> Result<NodeId, Reject> {
     NodeId::new(id)
 }
 
+/// The feature level that an entry needs. A replica that knows no seals would take a sealed entry for a fork, and its state would diverge.
+fn level_of(entry: &FeedEntry) -> u32 {
+    unsealed(&entry.body).map_or(0, |_| required_feature_level(&command::Kind::EraseNotes(EraseNotes::default())))
+}
+
 impl FeedSink for NodeFacts {
     async fn cursor(&self, feed: &FeedId) -> Result<Head, Reject> {
         let node = node_of(feed)?;
@@ -144,6 +150,15 @@ impl FeedSink for NodeFacts {
             let message =
                 format!("entry {} has {} bytes, and holds at most {MAX_ENTRY_BYTES}", entry.seq, entry.body.len());
             return Err(Reject::new(Reason::TextTooLong, message).field("batch.entries"));
+        }
+        let level = self.handle.state().read().feature_level();
+        if let Some(entry) = entries.iter().find(|entry| level_of(entry) > level) {
+            let message = format!(
+                "entry {} is sealed, and waits for feature level {}: upgrade every replica, then run `cluster raise-level`",
+                entry.seq,
+                level_of(entry)
+            );
+            return Err(Reject::new(Reason::FeatureLevelTooLow, message));
         }
         let (mut cursor, mut rest) = (None, entries.into_iter());
         while !rest.as_slice().is_empty() {
