@@ -11,6 +11,7 @@ use stockmesh_service::notes::{Words, references, replaced};
 use stockmesh_service::status::explain;
 use stockmesh_service::{Cluster, Dialer, Security, ask};
 use stockmesh_types::{PrincipalKind, Reason, Reject};
+use tonic::Code;
 
 use crate::config::Config;
 
@@ -32,19 +33,43 @@ impl DeskNotes {
         Self { finance: config.id.clone(), desk: (!config.desk.is_empty()).then(desk) }
     }
 
-    /// Replaces the references in some texts.
+    /// Replaces the references in some texts. A reference stays if the desk can't tell its words.
     pub(crate) async fn show_in(&self, texts: Vec<&mut String>) -> Result<(), Reject> {
         let wanted: BTreeSet<String> = texts.iter().flat_map(|text| references(text)).collect();
         let Some(desk) = self.desk.as_ref().filter(|_| !wanted.is_empty()) else { return Ok(()) };
         let request = FetchNotesRequest { finance: self.finance.clone(), references: wanted.iter().cloned().collect() };
-        let answer = ask!(desk, PaymentServiceClient, fetch_notes, request).map_err(|status| {
-            let message = format!("the desk has the notes of these entries, and did not answer: {}", explain(&status));
-            Reject::new(Reason::NoAnswer, message)
-        })?;
-        let words: Words = wanted.into_iter().zip(answer.texts).collect();
+        let answer = match ask!(desk, PaymentServiceClient, fetch_notes, request) {
+            Ok(answer) => answer,
+            // The desk is upgraded last, perhaps days later.
+            Err(status) if status.code() == Code::Unimplemented => return Ok(()),
+            Err(status) => {
+                let message =
+                    format!("the desk has the notes of these entries, and did not answer: {}", explain(&status));
+                return Err(Reject::new(Reason::NoAnswer, message));
+            }
+        };
+        let words = words_of(wanted, answer.texts);
         for text in texts {
             *text = replaced(text, &words);
         }
         Ok(())
+    }
+}
+
+/// Pairs references with the desk's answer. An empty text means that a site has not sent the words yet.
+fn words_of(references: BTreeSet<String>, texts: Vec<String>) -> Words {
+    let pairs = references.into_iter().zip(texts);
+    pairs.map(|(reference, text)| (reference.clone(), if text.is_empty() { reference } else { text })).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reference_stays_until_its_site_has_sent_the_words() {
+        let text = "desk-note:0a, desk-note:0b";
+        let words = words_of(references(text).collect(), vec!["stamps".to_owned(), String::new()]);
+        assert_eq!(replaced(text, &words), "stamps, desk-note:0b");
     }
 }

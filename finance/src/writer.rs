@@ -39,7 +39,7 @@ pub use crate::office::Handed;
 use crate::office::OfficeFeed;
 use crate::seals::countersigned;
 use crate::signing::Signer;
-use crate::store::{Batch, Reader, SignedHead, Store, StoreError};
+use crate::store::{Batch, Reader, SignedHead, Store, StoreError, erased_journal};
 
 /// Capacity of the writer's queue; each request has at most about 1 MiB. Links wait when the queue is full.
 const QUEUE: usize = 64;
@@ -553,6 +553,8 @@ impl State {
             let source = Source { feed: feed.clone(), seq: entry.seq };
             let signed = countersigned(&self.signer, &head.hash, &feed, entry);
             let archived = signed.as_ref().unwrap_or(&entry.body);
+            // As when the archive is posted again. The countersignature has the number 0, which no journal entry has.
+            self.books.expect_erased(erased_journal(archived));
             match self.books.post(&source, archived, &body, batch.arrived_time_ms) {
                 Ok(()) => {}
                 Err(PostError::Fault(fault)) => return Err(fault.into()),
