@@ -378,7 +378,7 @@ async fn start_node(
         let (mut marker, mark) = MarkerFile::open(&folder.marker)?;
         let mut store = SledStore::open(&folder.store)?;
         if let Some(recipients) = recipients {
-            store = recipients.move_old_words(&identity.node, &folder, store)?;
+            store = recipients.move_old_words(&identity, &folder, store)?;
         }
         let store: Arc<dyn Store> = Arc::new(store);
         let mut opened = open(Arc::clone(&store), identity, policy, mark)?;

@@ -115,6 +115,10 @@ impl Engine {
             let (key, value) = change.encode();
             self.put(key, value);
         }
+        if !new.is_empty() {
+            // They may be of a release that wrote plain words. The next start moves these.
+            self.put(Key::WordsMoved.encode(), None);
+        }
         for entry in new {
             self.put(Key::FeedEntry { epoch, seq: entry.seq }.encode(), Some(entry.encode_to_vec()));
         }

@@ -6,6 +6,7 @@
 //! Must not know: who is erased.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use prost::Message as _;
 use prost::encoding::decode_varint;
@@ -13,13 +14,13 @@ use sha2::{Digest as _, Sha256};
 use stockmesh_node_core::change::{participant, split_request};
 use stockmesh_node_core::outbound::{OutboundKey, OutboundValue};
 use stockmesh_node_core::site::SiteChange;
-use stockmesh_node_core::{Change, Document, Key};
+use stockmesh_node_core::{Change, Document, GrantPolicy, Identity, Key};
 use stockmesh_proto::desk::v1::SiteNote;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_service::notes::PREFIX;
 use stockmesh_types::chain::{sealed, unsealed};
-use stockmesh_types::{ChainHash, FeedId, NodeId};
+use stockmesh_types::{ChainHash, FeedId, NodeId, chain_hash};
 
 use super::notes::is_worded;
 use super::{File, Recipients, RecipientsError};
@@ -27,7 +28,7 @@ use crate::backup::folder::Folder;
 use crate::backup::rewrite::{has_room, rewrite};
 use crate::decisions::OFFICE;
 use crate::engine::handhelds::RefusedStep;
-use crate::engine::{CheckpointValue, decode_entry};
+use crate::engine::{CheckpointValue, decode_entry, open};
 use crate::store::{Batch, SledStore, Store, StoreError};
 
 /// Shorter words occur in any answer by chance.
@@ -114,8 +115,10 @@ impl Pass<'_> {
         // Finance has erased the words of a sealed entry, and handed it back.
         let mut body = EntryBody::decode(entry.body.clone()).ok().filter(|_| unsealed(&entry.body).is_none())?;
         let words = words_in(&mut body, self.node)?;
-        self.take(words, &entry.body).then(|| {
-            let feed = FeedId { participant: participant(self.node), destination: String::new(), epoch };
+        let feed = FeedId { participant: participant(self.node), destination: String::new(), epoch };
+        // A seal for another place in a chain would destroy the entry.
+        let is_in_place = entry.hash == chain_hash(&previous, &feed, entry.seq, &entry.body).0;
+        (is_in_place && self.take(words, &entry.body)).then(|| {
             let body = sealed(&previous, &feed, entry.seq, &entry.body, |bytes| *bytes = body.encode_to_vec());
             FeedEntry { body: body.into(), ..entry }.encode_to_vec()
         })
@@ -188,14 +191,21 @@ impl Recipients {
     /// or if the disk lacks space, the next start does the rest.
     ///
     /// # Errors
-    /// The store, its copy or this file failed.
-    pub fn move_old_words(&self, node: &NodeId, folder: &Folder, mut store: SledStore) -> anyhow::Result<SledStore> {
-        let done = Key::WordsMoved.encode();
+    /// The store can't be [opened](open), and stays as it is. Or the store, its copy or this file failed.
+    pub fn move_old_words(
+        &self,
+        identity: &Identity,
+        folder: &Folder,
+        mut store: SledStore,
+    ) -> anyhow::Result<SledStore> {
+        let (node, done) = (&identity.node, Key::WordsMoved.encode());
         if store.get(&done)?.is_some() {
             return Ok(store);
         }
         let is_new = store.get(&Key::Format.encode())?.is_none();
         if !is_new {
+            // Refuses an unknown format and another node's store.
+            drop(open(Arc::new(store.clone()), identity.clone(), GrantPolicy::default(), None)?);
             if !has_room(folder, "erasures miss the words of earlier releases")? {
                 return Ok(store);
             }
@@ -214,7 +224,7 @@ impl Recipients {
         Ok(store)
     }
 
-    /// Gives sealed entries their words back, unless these are erased. Finance trusts only its own seals, and a restored one must book as before.
+    /// Gives sealed entries their words back, unless these are erased. A restored finance must book as before, and a coordinator below level 7 takes no seals.
     ///
     /// # Errors
     /// See [`RecipientsError`].

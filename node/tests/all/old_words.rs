@@ -7,9 +7,10 @@ use stockmesh_node::backup::folder::Folder;
 use stockmesh_node::engine::handhelds::{RefusedStep, refused_steps};
 use stockmesh_node::engine::verify_stopped;
 use stockmesh_node::recipients::Recipients;
-use stockmesh_node::store::{Mark, SledStore, Store};
+use stockmesh_node::store::{Batch, Mark, SledStore, Store};
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::Label;
+use stockmesh_node_core::{Identity, Key};
 use stockmesh_proto::feed::v1::{AdjustReason, FeedEntry};
 use stockmesh_types::{LogTime, OrderId, Reason};
 
@@ -67,7 +68,7 @@ async fn old_words_leave_every_file_and_the_feed_keeps_its_hashes() {
     let typed = feed_of(&store);
     assert!(has_name(dir.path()));
     let recipients = Recipients::open(&folder.recipients).unwrap();
-    let store = recipients.move_old_words(&node, &folder, store).unwrap();
+    let store = recipients.move_old_words(&identity(), &folder, store).unwrap();
     assert!(!has_name(dir.path()));
 
     let mut engine = ready(&store, Some(mark));
@@ -88,7 +89,28 @@ fn a_restored_store_gets_the_references_that_the_desk_knows() {
     let moved = |dir: tempfile::TempDir| {
         let (folder, store, _) = old_store(dir.path());
         let recipients = Recipients::open(&folder.recipients).unwrap();
-        contents(&recipients.move_old_words(&identity().node, &folder, store).unwrap()).unwrap()
+        contents(&recipients.move_old_words(&identity(), &folder, store).unwrap()).unwrap()
     };
     assert_eq!(moved(tempfile::tempdir().unwrap()), moved(tempfile::tempdir().unwrap()));
+}
+
+#[test]
+fn another_nodes_store_stays_as_it_is() {
+    let dir = tempfile::tempdir().unwrap();
+    let (folder, store, _) = old_store(dir.path());
+    let (before, other) = (contents(&store).unwrap(), Identity { node: "dc-2".parse().unwrap(), ..identity() });
+    let moved = Recipients::open(&folder.recipients).unwrap().move_old_words(&other, &folder, store.clone());
+    assert!(moved.err().unwrap().to_string().contains("belongs to node/dc-1"));
+    assert_eq!(contents(&store).unwrap(), before);
+}
+
+#[test]
+fn words_that_a_recovery_replays_are_moved_at_the_next_start() {
+    let (dir, done) = (tempfile::tempdir().unwrap(), Key::WordsMoved.encode());
+    let (kept, store) = (feed_of(&old_store(dir.path()).1), LossyStore::default());
+    let mut engine = ready(&store, None);
+    store.write(&Batch::from([(done.clone(), Some(Vec::new()))])).unwrap();
+    engine.replay(1, &kept).unwrap();
+    store.write(&group(&mut engine).unwrap().batch).unwrap();
+    assert!(store.get(&done).unwrap().is_none());
 }
