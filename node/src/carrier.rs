@@ -1,5 +1,5 @@
 //! Built-in carriers, for sites whose desk is not connected to a carrier. A carrier supplies the tracking number for a label. Real carriers are
-//! reached through the desk ([`crate::recipients`]).
+//! reached through the desk ([`crate::copies::recipients`]).
 //!
 //! The only built-in carrier is [`TestCarrier`]. It derives tracking numbers from the shipment, so a repeated request gets the same number.
 //!

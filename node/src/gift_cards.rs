@@ -24,7 +24,7 @@ use tokio::sync::{RwLock, RwLockReadGuard, watch};
 use tonic::Status;
 
 use crate::actor::NodeHandle;
-use crate::polling::poll;
+use crate::copies::polling::{RoundError, poll};
 use crate::writer::View;
 
 /// The desk's gift cards, for the nodes of a process. Cheap to clone.
@@ -105,7 +105,7 @@ impl GiftCards {
     /// Releases a node's unused holds until shutdown.
     pub async fn follow(self, id: NodeId, node: NodeHandle, stopping: watch::Receiver<bool>) {
         let round = || async {
-            Ok::<_, Reject>(self.release_unused(id.as_str(), &node).await.map_err(|reject| reject.to_string()))
+            self.release_unused(id.as_str(), &node).await.map_err(|reject| RoundError::Peer(reject.to_string()))
         };
         poll(&id, "holds of gift cards", round, stopping).await;
     }

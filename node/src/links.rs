@@ -17,8 +17,8 @@ use stockmesh_types::{FeedId, NodeId, Reason, Reject};
 use tokio::sync::watch;
 
 use crate::actor::NodeHandle;
+use crate::copies::recipients::Recipients;
 use crate::engine::decode_entry;
-use crate::recipients::Recipients;
 use crate::tail::{FeedTail, Found};
 use crate::writer::{StoreGone, WriterHandle};
 

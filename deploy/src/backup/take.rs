@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
+use stockmesh_node::copies::items::copy_items;
+use stockmesh_node::copies::side_file;
 use stockmesh_node::floor::receipts::copy_journal;
-use stockmesh_node::items::copy_items;
-use stockmesh_node::side_file;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::server::shutdown_signal;
 use tokio::time::Instant;

@@ -80,7 +80,7 @@ fn set_aside(folder: &Folder, machine: &JoinedMachine, site: &str) -> anyhow::Re
     }
     let (cert, key) = paths(&folder.certificates(), &name);
     for personal in ["recipients", "personal-key", "badges", "receipts"] {
-        stockmesh_node::side_file::remove(&data.join(format!("{site}.{personal}")))?;
+        stockmesh_node::copies::side_file::remove(&data.join(format!("{site}.{personal}")))?;
     }
     for file in [cert, key, folder.config(&name)].into_iter().filter(|file| file.exists()) {
         std::fs::remove_file(file)?;

@@ -16,8 +16,8 @@ use stockmesh_service::status::{explain, reject_of};
 use stockmesh_service::{Caller, Security};
 use stockmesh_types::{PrincipalKind, Reason, Reject, RoleGrant};
 
-use super::file::{self, Waiting};
-use super::{DecisionsError, Executed, Following};
+use super::{Executed, Following};
+use crate::copies::decisions::{self, Waiting};
 
 /// How long a decision waits for the identity provider's keys.
 const KEYS_MS: i64 = 60_000;
@@ -88,8 +88,8 @@ impl Following {
         };
         let about = made.decision.as_ref().and_then(|decision| decision.about.clone());
         let id = decision_id.clone();
-        let begin = self.decisions.with(move |connection| file::begin(connection, &id)).await;
-        begin.map_err(|error: DecisionsError| error.to_string())?;
+        let begin = self.decisions.file.with(move |connection| decisions::begin(connection, &id)).await;
+        begin.map_err(|error| error.to_string())?;
         let status = match self.local().execute(&credentials, &waiting.request_id, about, body.time_ms).await {
             Ok(Executed { count_ids, remark: message }) => {
                 let (decision_id, reason) = (decision_id.clone(), String::new());

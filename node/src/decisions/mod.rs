@@ -14,15 +14,12 @@
 
 mod carry_out;
 pub(crate) mod execute;
-mod file;
 mod full_count;
 pub(crate) mod guards;
 pub(crate) mod held_goods;
 mod local;
 mod matters;
 mod order_holds;
-
-pub(crate) use order_holds::OFFICE;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,12 +34,13 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::link::{FeedSink, HelloInfo, LinkState, run_pull};
 use stockmesh_service::status::explain;
 use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security};
-use stockmesh_types::{FeedId, NodeId, PrincipalKind, Reason, Reject};
+use stockmesh_types::{FeedId, NodeId, PrincipalKind, Reject};
 use tokio::sync::{Notify, watch};
 
+use crate::copies::decisions;
+use crate::copies::side_file::{FileError, SideFile};
 use crate::grpc::NodeApi;
 pub use execute::Executed;
-use file::File;
 pub use local::LocalNode;
 pub(crate) use local::own_credentials;
 pub use matters::Report;
@@ -56,24 +54,10 @@ const AT_ONCE: usize = 500;
 /// Tells the desk which kinds of decisions this build knows. Raise it with each new kind.
 const DECISION_LEVEL: u32 = 4;
 
-/// An error of the decisions file.
-#[derive(Debug, thiserror::Error)]
-pub enum DecisionsError {
-    /// SQLite or the disk failed.
-    #[error("the file of decisions: {0}")]
-    Sqlite(#[from] rusqlite::Error),
-    /// The file can't be replaced.
-    #[error("the file of decisions can't be replaced: {0}")]
-    Io(#[from] std::io::Error),
-    /// The process is shutting down.
-    #[error("the process is going down")]
-    GoingDown,
-}
-
 /// The decisions of one node. Cheap to clone.
 #[derive(Clone)]
 pub struct Decisions {
-    file: Arc<File>,
+    file: SideFile,
     /// Wakes the task that executes decisions.
     taken: Arc<Notify>,
     /// Wakes the reporting task.
@@ -84,35 +68,26 @@ impl Decisions {
     /// Opens or creates the file. An unreadable file is replaced.
     ///
     /// # Errors
-    /// See [`DecisionsError`].
-    pub fn open(path: &std::path::Path) -> Result<Self, DecisionsError> {
-        Ok(Self { file: Arc::new(File::open(path)?), taken: Arc::default(), carried_out: Arc::default() })
-    }
-
-    /// Runs `work` on the file, on a blocking thread.
-    async fn with<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&mut Connection) -> Result<T, DecisionsError> + Send + 'static,
-    ) -> Result<T, DecisionsError> {
-        let file = Arc::clone(&self.file);
-        tokio::task::spawn_blocking(move || file.with(work)).await.map_err(|_| DecisionsError::GoingDown)?
+    /// SQLite or the disk failed.
+    pub fn open(path: &std::path::Path) -> Result<Self, FileError> {
+        Ok(Self { file: decisions::open(path)?, taken: Arc::default(), carried_out: Arc::default() })
     }
 }
 
-fn failed(error: DecisionsError) -> Reject {
+fn failed(error: FileError) -> Reject {
     tracing::error!(%error, "decisions of the office can't be kept: the link waits");
-    Reject::new(Reason::ShuttingDown, error.to_string())
+    error.into()
 }
 
 impl FeedSink for Decisions {
     async fn cursor(&self, feed: &FeedId) -> Result<Head, Reject> {
         let feed = feed.clone();
-        self.with(move |connection| file::cursor(connection, &feed)).await.map_err(failed)?
+        self.file.with(move |connection| decisions::cursor(connection, &feed)).await.map_err(failed)?
     }
 
     async fn apply(&self, feed: &FeedId, entries: Vec<FeedEntry>) -> Result<Head, Reject> {
         let feed = feed.clone();
-        let cursor = self.with(move |connection| file::take(connection, &feed, &entries, now_ms())).await;
+        let cursor = self.file.with(move |connection| decisions::take(connection, &feed, &entries, now_ms())).await;
         let cursor = cursor.map_err(failed)??;
         self.taken.notify_one();
         Ok(cursor)
@@ -195,14 +170,15 @@ impl Following {
 
     /// Returns false when no decision waits, and an error when the decision must be retried later.
     async fn carry_out_next(&self) -> Result<bool, String> {
-        let told = |error: DecisionsError| error.to_string();
-        let Some(waiting) = self.decisions.with(|connection| file::next(connection)).await.map_err(told)? else {
+        let told = |error: FileError| error.to_string();
+        let Some(waiting) = self.decisions.file.with(|connection| decisions::next(connection)).await.map_err(told)?
+        else {
             return Ok(false);
         };
         let outcome = self.outcome(&waiting).await?;
         tracing::info!(node = %self.node, decision = outcome.decision_id, done = outcome.done, reason = outcome.reason,
             "a decision of the office is answered");
-        self.decisions.with(move |connection| file::set_outcome(connection, &outcome)).await.map_err(told)?;
+        self.decisions.file.with(move |connection| decisions::set_outcome(connection, &outcome)).await.map_err(told)?;
         self.decisions.carried_out.notify_one();
         Ok(true)
     }
@@ -230,8 +206,9 @@ impl Following {
         told: &mut Option<Report>,
         follow: &watch::Sender<Option<FeedId>>,
     ) -> Result<(), String> {
-        let failed = |error: DecisionsError| error.to_string();
-        let outcomes = self.decisions.with(|connection| file::outcomes(connection, AT_ONCE)).await.map_err(failed)?;
+        let failed = |error: FileError| error.to_string();
+        let outcomes =
+            self.decisions.file.with(|connection| decisions::outcomes(connection, AT_ONCE)).await.map_err(failed)?;
         // A node that recovers shows nothing: the desk keeps what it has.
         let report = self.local().report().await.ok();
         let news = report.filter(|report| told.as_ref() != Some(report));
@@ -262,10 +239,10 @@ impl Following {
         let begin = begin.as_ref().and_then(Head::from_wire).unwrap_or(Head::START);
         let (named, now_ms) = (feed.clone(), now_ms());
         let settle = move |connection: &mut Connection| {
-            file::reported(connection, &ids, now_ms)?;
-            file::follow(connection, &named, begin)
+            decisions::reported(connection, &ids, now_ms)?;
+            decisions::follow(connection, &named, begin)
         };
-        self.decisions.with(settle).await.map_err(failed)?;
+        self.decisions.file.with(settle).await.map_err(failed)?;
         follow.send_if_modified(|known| {
             let changes = known.as_ref() != Some(&feed);
             *known = Some(feed);

@@ -14,9 +14,7 @@ use tonic::Status;
 
 use super::LocalNode;
 use super::local::request;
-
-/// Start of the reason of a hold that the office placed. The office ends no other.
-pub(crate) const OFFICE: &str = "Office: ";
+use crate::copies::decisions::OFFICE;
 
 impl LocalNode {
     pub(super) async fn follow_hold(

@@ -25,9 +25,9 @@ use super::stock::deliveries::{Senders, address};
 use super::texts::Texts;
 use super::waiting::{OpenOrder, Stage, look};
 use super::{Floor, handheld, json_answer, lists, query};
+use crate::copies::items::{Bundles, full_name};
+use crate::copies::prices::{CounterPrice, tax_class};
 use crate::engine::handhelds::last_step;
-use crate::items::{Bundles, full_name};
-use crate::prices::{CounterPrice, tax_class};
 use crate::warehouse::batches::Load;
 use crate::writer::View;
 
@@ -69,9 +69,9 @@ pub(super) struct CodeEntry {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     included_ppm: Vec<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    multibuy: Option<crate::promotions::Multibuy>,
+    multibuy: Option<crate::copies::promotions::Multibuy>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    basket: Option<crate::promotions::BasketOffers>,
+    basket: Option<crate::copies::promotions::BasketOffers>,
     /// Names of its offers that need Wi-Fi.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     online_offers: Vec<String>,

@@ -12,7 +12,7 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, same_person};
 use super::people::{Agreement, Person, second};
 use super::steps::Form;
 use super::{Floor, json_answer};
-use crate::prices::Agreed;
+use crate::copies::prices::Agreed;
 
 /// Cookie with the drawer that a handheld uses.
 pub const DRAWER: &str = "floor_drawer";

@@ -25,8 +25,8 @@ use tonic::codegen::http::{Request, Response};
 use tonic::service::Routes;
 use tower_service::Service;
 
+use crate::copies::prices::Agreed;
 use crate::engine::handhelds::Step;
-use crate::prices::Agreed;
 
 /// An in-process channel for a generated client. Each request gets its own channel.
 #[derive(Clone, Debug)]

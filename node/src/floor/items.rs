@@ -21,8 +21,8 @@ use super::lists::links;
 use super::page::{Head, page, refused};
 use super::people::Person;
 use super::statics::FOR_GOOD;
-use crate::items::{SiteItems, full_name, media_type, parts_of};
-use crate::prices::DayPrices;
+use crate::copies::items::{SiteItems, full_name, media_type, parts_of};
+use crate::copies::prices::DayPrices;
 use crate::writer::View;
 
 /// Means to tell goods from similar ones. Scripts know its fields by these names.

@@ -247,7 +247,10 @@ impl Floor {
 
     /// Tax class of an item at a site.
     pub(crate) async fn tax_class(&self, node: &NodeId, item: stockmesh_types::ItemId) -> Result<String, Reject> {
-        self.hosted(node)?.node.read(move |view| Ok(crate::prices::tax_class(view.state, &item).to_owned())).await
+        self.hosted(node)?
+            .node
+            .read(move |view| Ok(crate::copies::prices::tax_class(view.state, &item).to_owned()))
+            .await
     }
 
     /// The node's methods, for one request of a person.

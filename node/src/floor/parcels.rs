@@ -15,8 +15,8 @@ use stockmesh_types::{OrderId, Reason, Reject};
 use super::page::{Head, page, refused, step};
 use super::people::Person;
 use super::{Floor, query};
+use crate::copies::recipients::Wanted;
 use crate::feed_pages::{Back, back};
-use crate::recipients::Wanted;
 use crate::writer::View;
 
 /// Most feed ranges searched for a parcel.

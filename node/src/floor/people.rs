@@ -5,7 +5,7 @@
 //! steps, and opens no pages. A session ends when its badge is revoked or changed. The session's steps are still accepted, because their goods have
 //! already moved.
 //!
-//! Must not know: how badges are stored and checked; [`crate::badges`] does that.
+//! Must not know: how badges are stored and checked; [`crate::copies::badges`] does that.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -283,9 +283,7 @@ pub async fn enter(State(floor): State<Arc<Floor>>, headers: HeaderMap, form: Fo
     if let Some(desk) = &floor.desk
         && session.as_ref().is_err_and(|reject| reject.reason == Reason::UnknownBadge)
     {
-        crate::badges::Fetching { id: node.clone(), desk: desk.clone(), badges: hosted.badges.clone() }
-            .catch_up()
-            .await;
+        hosted.badges.catch_up(&node, desk).await;
         session = hosted.badges.begin_session(badge, form.get("pin")).await;
     }
     match session {
@@ -324,7 +322,7 @@ pub async fn speak(State(floor): State<Arc<Floor>>, person: Person, form: Form) 
 /// Authenticates a second person at the same handheld, by badge and PIN. Without a badge, returns the signed-in person.
 ///
 /// # Errors
-/// As [`crate::badges::Badges::sign_in`].
+/// As [`crate::copies::badges::Badges::sign_in`].
 pub async fn second(floor: &Floor, person: &Person, form: &Form) -> Result<Person, Reject> {
     let (badge, pin) = (form.get("badge"), form.get("pin"));
     if badge.is_empty() {

@@ -16,8 +16,8 @@ use stockmesh_types::{BusinessDate, Currency, ItemId, NodeId, Reason, Reject};
 
 use super::Floor;
 use super::settings::CounterSettings;
-use crate::items::taxed_prices;
-use crate::prices::{Basket, CounterPrice, DayPrices, PricedBasket, SitePrices};
+use crate::copies::items::taxed_prices;
+use crate::copies::prices::{Basket, CounterPrice, DayPrices, PricedBasket, SitePrices};
 
 /// Fields of a price list that a counter's table can't obey.
 const TERMS: [&str; 6] = ["currency", "channel", "from", "until", "from_quantity", "tax_included"];
@@ -49,11 +49,16 @@ impl DayList {
     }
 
     /// The reduction that every unit of an item gets at a time.
-    pub(super) fn offer(&self, item: &str, price: &CounterPrice, now_ms: i64) -> Option<crate::promotions::UnitOffer> {
+    pub(super) fn offer(
+        &self,
+        item: &str,
+        price: &CounterPrice,
+        now_ms: i64,
+    ) -> Option<crate::copies::promotions::UnitOffer> {
         self.desk.unit_offer(item, price, now_ms)
     }
 
-    pub(super) fn basket_offers(&self, item: &str, now_ms: i64) -> Option<crate::promotions::BasketOffers> {
+    pub(super) fn basket_offers(&self, item: &str, now_ms: i64) -> Option<crate::copies::promotions::BasketOffers> {
         self.desk.promotions()?.basket_offers(&stockmesh_pricing::promotions::Line::new(item, 1, 0), now_ms)
     }
 
@@ -62,7 +67,7 @@ impl DayList {
         item: &str,
         price: &CounterPrice,
         now_ms: i64,
-    ) -> Option<crate::promotions::Multibuy> {
+    ) -> Option<crate::copies::promotions::Multibuy> {
         self.desk.multibuy(item, price, now_ms)
     }
 

@@ -9,8 +9,8 @@ use stockmesh_types::{BusinessDate, LogTime, Reject};
 use tonic::{Request, Status};
 
 use super::{Change, Hosted, NodeApi};
-use crate::items::taxed_prices;
-use crate::prices::DayPrices;
+use crate::copies::items::taxed_prices;
+use crate::copies::prices::DayPrices;
 use crate::writer::View;
 
 /// A request with the lines of a sale.

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::{Change, NodeApi};
-use crate::prices::tax_class;
+use crate::copies::prices::tax_class;
 use crate::writer::View;
 
 /// Roles whose reported returns are accepted regardless of refund limits, because the money is already paid.

@@ -19,8 +19,8 @@ use tonic::{Request, Response, Status};
 
 use super::bundles::SaleRequest;
 use super::{Hosted, NodeApi};
+use crate::copies::prices::Agreed;
 use crate::gift_cards::offline;
-use crate::prices::Agreed;
 
 /// Fewest letters and digits of a number that takes money: shorter ones can be guessed.
 const MIN_NEW: usize = 12;

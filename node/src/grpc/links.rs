@@ -4,7 +4,7 @@ use stockmesh_proto::node::v1::LinkStatus;
 use stockmesh_service::link::LinkSnapshot;
 
 use super::PeerLinks;
-use crate::recipients::Recipients;
+use crate::copies::recipients::Recipients;
 
 /// Name of the desk among the peers of a node.
 pub(super) const DESK: &str = "desk";

@@ -60,13 +60,13 @@ use tonic::{Extensions, Request, Response, Status};
 use self::controls::Controls;
 use crate::actor::{By, NodeHandle};
 use crate::backup::folder::bytes_of;
-use crate::business_settings::GroupSettings;
+use crate::copies::business_settings::GroupSettings;
+use crate::copies::prices::SitePrices;
+use crate::copies::recipients::Recipients;
+use crate::copies::sites::Sites;
 use crate::engine::handhelds::Step;
 use crate::gift_cards::GiftCards;
-use crate::prices::SitePrices;
-use crate::recipients::Recipients;
 use crate::recovery::Recovery;
-use crate::sites::Sites;
 use crate::writer::{View, WriterHandle};
 use links::{desk_status, link_status};
 
@@ -98,11 +98,11 @@ pub struct Hosted {
     /// Names and addresses of its orders, where it has a desk.
     pub recipients: Option<Recipients>,
     /// Badges of its people; none without a desk.
-    pub badges: crate::badges::Badges,
+    pub badges: crate::copies::badges::Badges,
     /// Prices of its counter; none without a desk.
     pub prices: SitePrices,
     /// Its copy of the item master; empty without a desk.
-    pub items: crate::items::SiteItems,
+    pub items: crate::copies::items::SiteItems,
 }
 
 /// Links of a node, which start when it is opened.

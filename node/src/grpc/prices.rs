@@ -15,8 +15,8 @@ use tonic::{Request, Status};
 use super::bundles::SaleRequest;
 use super::parse_outbound::MAX_TIME_MS;
 use super::{Hosted, NodeApi, parse};
-use crate::prices::{Agreed, Basket, BasketLine, Sale, SitePrices};
-use crate::promotions::{Offer, has_promotions};
+use crate::copies::prices::{Agreed, Basket, BasketLine, Sale, SitePrices};
+use crate::copies::promotions::{Offer, has_promotions};
 use crate::writer::View;
 
 /// A sale as it was entered.

@@ -14,10 +14,10 @@ use super::parcel::{Content, ContentLine, content};
 use super::recipients::missing;
 use super::{NodeApi, optional, parse_outbound as parse};
 use crate::carrier::{Parcel, named};
-use crate::items::full_name;
+use crate::copies::items::full_name;
+use crate::copies::recipients::{Known, Taken, Wanted};
 use crate::paper::{Label, Sheet, Slip, to_pdf};
 use crate::pick_list::{Stop, stops};
-use crate::recipients::{Known, Taken, Wanted};
 use crate::writer::View;
 
 fn unspecified() -> Reject {
@@ -135,7 +135,7 @@ pub(super) async fn packing_slip(
             if !line.serials.is_empty() {
                 name = format!("{name} (serial numbers: {})", line.serials.join(", "));
             }
-            let sku = master.get(&sku).map_or(sku.as_str(), crate::items::current_sku).to_owned();
+            let sku = master.get(&sku).map_or(sku.as_str(), crate::copies::items::current_sku).to_owned();
             [name, sku, line.quantity.to_string(), if line.later > 0 { line.later.to_string() } else { String::new() }]
         };
         let (from, goods) = (api.sites().sender(&body.node), parcel.lines.iter().map(cells).collect());

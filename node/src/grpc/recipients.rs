@@ -14,8 +14,8 @@ use stockmesh_types::{NodeId, OrderId, Reason, Reject};
 use tonic::{Request, Status};
 
 use super::{Hosted, NodeApi};
-use crate::recipients::notes::{self, Notes};
-use crate::recipients::{Known, Taken, Wanted};
+use crate::copies::recipients::notes::{self, Notes};
+use crate::copies::recipients::{Known, Taken, Wanted};
 
 /// The desk's method that shows customers. People who may call it also see customers' names here.
 const SHOWS_CUSTOMERS: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";

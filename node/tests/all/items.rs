@@ -9,11 +9,12 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use serde_json::{Value, json};
 use stockmesh_node::actor::NodeHandle;
+use stockmesh_node::copies::items::{SiteItems, hash_of};
+use stockmesh_node::copies::polling::{Round, RoundError};
+use stockmesh_node::copies::prices::{CounterTerms, SitePrices};
 use stockmesh_node::floor::receipts;
 use stockmesh_node::grpc::{Hosted, NodeApi};
-use stockmesh_node::items::{Fetching, SiteItems, hash_of};
 use stockmesh_node::paper::roll::Row;
-use stockmesh_node::prices::{self, CounterTerms, SitePrices};
 use stockmesh_node_core::{Document, DocumentKind, GrantPolicy};
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::desk::v1 as desk;
@@ -27,7 +28,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::server::{ServerOptions, bind, serve};
 use stockmesh_service::{Cluster, Dialer, Security};
-use stockmesh_types::{Currency, LogTime, NodeId, OrderId, Reason};
+use stockmesh_types::{Currency, NodeId, OrderId, Reason};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
@@ -127,9 +128,12 @@ async fn served(routes: Routes) -> Cluster {
     Cluster::new(Dialer::new(Security::InsecureDev), vec![address.to_string()], Duration::from_secs(30))
 }
 
-fn fetching(dir: &Path, desk: Cluster) -> Fetching {
-    let items = SiteItems::open(&dir.join("items")).unwrap();
-    Fetching { id: NodeId::new("dc-1").unwrap(), desk, items, wants_pictures: true }
+fn opened(dir: &Path) -> SiteItems {
+    SiteItems::open(&dir.join("items")).unwrap()
+}
+
+async fn refresh(items: &SiteItems, desk: &Cluster) -> Round {
+    items.refresh(&NodeId::new("dc-1").unwrap(), desk, true).await
 }
 
 /// A store that keeps three units of each item for its counter, and has fetched items and prices.
@@ -138,7 +142,8 @@ struct Store {
     node: NodeHandle,
     pages: Pages,
     desk: Arc<Desk>,
-    fetching: Fetching,
+    items: SiteItems,
+    cluster: Cluster,
 }
 
 fn run(test: impl AsyncFnOnce(Store)) {
@@ -148,8 +153,8 @@ fn run(test: impl AsyncFnOnce(Store)) {
         let (dir, desk) = (tempfile::tempdir().unwrap(), master());
         let routes = Routes::new(SiteItemServiceServer::from_arc(Arc::clone(&desk)));
         let cluster = served(routes.add_service(SitePriceServiceServer::from_arc(Arc::clone(&desk)))).await;
-        let fetching = fetching(dir.path(), cluster.clone());
-        fetching.round().await.unwrap().unwrap();
+        let items = opened(dir.path());
+        refresh(&items, &cluster).await.unwrap();
         let currency = Currency::new("EUR").unwrap();
         let terms = CounterTerms {
             channel: "store".into(),
@@ -160,21 +165,12 @@ fn run(test: impl AsyncFnOnce(Store)) {
             group: Default::default(),
         };
         let prices = SitePrices::open(&dir.path().join("prices"), terms).unwrap();
-        let (id, (_stop, stopping)) = (fetching.id.clone(), tokio::sync::watch::channel(false));
-        tokio::spawn(prices::follow(
-            prices::Fetching { id: id.clone(), desk: cluster, prices: prices.clone() },
-            stopping,
-        ));
-        let fetched = async {
-            while prices.of_day(LogTime(now_ms()).date()).is_empty() {
-                tokio::task::yield_now().await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), fetched).await.expect("the prices come");
-        let hosted = Hosted { items: fetching.items.clone(), prices, ..api.nodes()[&id].clone() };
+        let id = NodeId::new("dc-1").unwrap();
+        prices.refresh(&id, &cluster).await.unwrap();
+        let hosted = Hosted { items: items.clone(), prices, ..api.nodes()[&id].clone() };
         let api = NodeApi::new(BTreeMap::from([(id, hosted)]), Security::InsecureDev);
         let pages = Pages::with(api.clone(), dir, "[counter]\ncurrency = \"EUR\"\ntax_jurisdiction = \"DE\"\n");
-        test(Store { api, node, pages, desk, fetching }).await;
+        test(Store { api, node, pages, desk, items, cluster }).await;
     });
 }
 
@@ -212,24 +208,25 @@ impl Store {
 async fn a_site_keeps_items_and_sound_pictures_and_follows_a_restored_desk() {
     let (dir, desk) = (tempfile::tempdir().unwrap(), master());
     let cluster = served(Routes::new(SiteItemServiceServer::from_arc(Arc::clone(&desk)))).await;
-    fetching(dir.path(), cluster.clone()).round().await.unwrap().unwrap();
+    refresh(&opened(dir.path()), &cluster).await.unwrap();
 
     // After a restart, the desk gives no items.
-    let restarted = fetching(dir.path(), served(Routes::new(SitePriceServiceServer::new(Desk::default()))).await);
-    restarted.round().await.unwrap().unwrap_err();
-    let found = restarted.items.find(["A", "B"].map(str::to_owned).into()).await;
+    let (restarted, other) =
+        (opened(dir.path()), served(Routes::new(SitePriceServiceServer::new(Desk::default()))).await);
+    assert!(matches!(refresh(&restarted, &other).await, Err(RoundError::Peer(_))));
+    let found = restarted.find(["A", "B"].map(str::to_owned).into()).await;
     assert_eq!((found["A"].picture.clone(), found["B"].picture.as_str()), (hash_of(PICTURE), ""));
-    assert_eq!(restarted.items.picture(hash_of(PICTURE)).await.as_deref(), Some(PICTURE));
-    assert!(restarted.items.bundles().find(BARCODE).is_some());
+    assert_eq!(restarted.picture(hash_of(PICTURE)).await.as_deref(), Some(PICTURE));
+    assert!(restarted.bundles().find(BARCODE).is_some());
     drop(restarted);
 
-    let site = fetching(dir.path(), cluster);
-    site.round().await.unwrap().unwrap();
+    let site = opened(dir.path());
+    refresh(&site, &cluster).await.unwrap();
     let told = desk.last_request.lock().unwrap().clone();
     assert_eq!((told.position.as_str(), told.pictures_missing), ("3", 1));
     desk.changes.lock().unwrap().truncate(2);
-    site.round().await.unwrap().unwrap();
-    assert!(site.items.bundles().find("SET").is_none(), "the restored desk never had the bundle");
+    refresh(&site, &cluster).await.unwrap();
+    assert!(site.bundles().find("SET").is_none(), "the restored desk never had the bundle");
 }
 
 #[test]
@@ -304,7 +301,7 @@ fn a_till_sells_a_bundle_at_its_list_price_and_voids_it_after_its_parts_changed(
         assert_eq!((store.on_hand().await, store.money().await.0), ([7, 1], vec![376, 375, 750]));
 
         store.desk.changes.lock().unwrap().push(set(&[("B", 1)]));
-        store.fetching.round().await.unwrap().unwrap();
+        refresh(&store.items, &store.cluster).await.unwrap();
         assert_eq!(store.api.sell(Request::new(sale)).await.unwrap().into_inner(), sold, "a repeat");
         let void = api::VoidSaleRequest {
             node,

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use prost::Message as _;
 use stockmesh_node::backup::folder::Folder;
+use stockmesh_node::copies::recipients::Recipients;
 use stockmesh_node::engine::handhelds::{RefusedStep, refused_steps};
 use stockmesh_node::engine::verify_stopped;
-use stockmesh_node::recipients::Recipients;
 use stockmesh_node::store::{Mark, SledStore, Store};
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::Label;

@@ -82,7 +82,7 @@ def parts(name: str, content: bytes) -> Iterator[tuple[str, bytes]]:
 
 
 def at_site(file: Path) -> bytes:
-    """The recipients, labels and notes of a site, decrypted as in node/src/personal_key.rs."""
+    """The recipients, labels and notes of a site, decrypted as in node/src/copies/personal_key.rs."""
     key = Hash(SHA256())
     key.update(file.with_suffix(".personal-key").read_bytes())
     cipher = AESGCM(key.finalize())

@@ -9,7 +9,7 @@
 //! Only the desk talks to the carrier: sites are behind NAT, the carrier account's key belongs in one place, and the desk has the customer's address.
 //! A node asks for a label when goods are packed, not when its work arrives. Labels cost money, and a parcel's weight and contents are known only
 //! after packing. The node keeps the label for its printer. While its link is cut, the node prints its own label and gets the carrier's label later
-//! (`node/src/recipients/labels.rs`).
+//! (`node/src/copies/recipients/labels.rs`).
 //!
 //! The rules are in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
 //! Must not know: customers.

@@ -17,6 +17,7 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, Reason, Reject};
 
 use super::{QUICK, SLOW, add_customer, ask, cashier, customers, form_page, hidden, if_silent};
+use crate::copies::items::full_name;
 use crate::floor::page::{huge, redirect};
 use crate::floor::people::Person;
 use crate::floor::receipts::SELLS;
@@ -24,7 +25,6 @@ use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
 use crate::floor::{Floor, refunds};
 use crate::grpc::parse::MAX_LINES;
-use crate::items::full_name;
 use crate::writer::View;
 
 #[derive(Default)]

@@ -11,7 +11,7 @@ pub(super) use stockmesh_proto::till::parse_receipt_number as parse_number;
 pub use stockmesh_proto::till::receipt_number as number_of;
 use stockmesh_types::{Charge, NodeId, share};
 
-use crate::items::SoldBundle;
+use crate::copies::items::SoldBundle;
 
 /// Kinds of entries. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, prost::Enumeration)]

@@ -5,7 +5,7 @@
 //! Must not know: layouts, pages.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use prost::Message;
 use rusqlite::{Connection, Params, params};
@@ -14,14 +14,14 @@ use stockmesh_service::restore_log::RestoreLog;
 use stockmesh_types::{NodeId, Reason, Reject};
 
 use super::entry::{Entry, Kind, charge, parse_number};
-use crate::backup::changes::RowLog;
+use crate::copies::items::{SiteItems, full_name};
+use crate::copies::personal_key::PersonalKey;
+use crate::copies::side_file::{self, SideFile};
+use crate::feed_pages;
 use crate::floor::till::attempts;
 use crate::floor::till::setup::{self, Setup};
 use crate::floor::{Floor, refunds};
-use crate::items::{SiteItems, full_name};
-use crate::personal_key::PersonalKey;
 use crate::writer::{View, read_feed};
-use crate::{feed_pages, side_file};
 
 const KIND: side_file::Kind = side_file::Kind {
     tables: "
@@ -64,8 +64,7 @@ const PAGE_BYTES: usize = 256 << 10;
 /// The journal of one node. Cheap to clone.
 #[derive(Clone)]
 pub(in crate::floor) struct Journal {
-    file: Arc<Mutex<Connection>>,
-    log: Arc<OnceLock<RowLog>>,
+    side: SideFile,
     /// Encrypts the waiting mails.
     pub(super) key: Arc<PersonalKey>,
     following: Arc<tokio::sync::Mutex<()>>,
@@ -176,19 +175,18 @@ pub fn skip_series(journal: &Path, skipped: i64) -> rusqlite::Result<()> {
 
 impl Journal {
     pub fn open(path: &Path) -> anyhow::Result<Self> {
-        let file = side_file::open::<anyhow::Error>(path, &KIND)?;
-        // Another format would make an earlier release replace the file.
-        file.execute_batch(&[setup::TABLES, attempts::TABLES].concat())?;
-        let setup = Arc::new(Mutex::new(Arc::new(Setup::load(&file)?)));
-        let key = Arc::new(PersonalKey::beside(path)?);
-        key.adopt(&file, "mail", "id", "request")?;
-        Ok(Self { file: Arc::new(Mutex::new(file)), log: Arc::default(), key, following: Arc::default(), setup })
+        let (side, (setup, key)) = SideFile::open(path, &KIND, |file| {
+            // Another format would make an earlier release replace the file.
+            file.execute_batch(&[setup::TABLES, attempts::TABLES].concat())?;
+            let (setup, key) = (Setup::load(file)?, PersonalKey::beside(path)?);
+            key.adopt(file, "mail", "id", "request")?;
+            Ok((setup, key))
+        })?;
+        Ok(Self { side, key: Arc::new(key), following: Arc::default(), setup: Arc::new(Mutex::new(Arc::new(setup))) })
     }
 
     pub fn log_to(&self, log: &RestoreLog) -> rusqlite::Result<()> {
-        let rows = RowLog::begin(&self.file.lock().unwrap_or_else(PoisonError::into_inner), &LOGGED, log)?;
-        self.log.get_or_init(|| rows);
-        Ok(())
+        self.side.log_to(log, &LOGGED)
     }
 
     pub fn setup(&self) -> Arc<Setup> {
@@ -212,14 +210,7 @@ impl Journal {
         &self,
         work: impl FnOnce(&mut Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, Reject> {
-        let (file, log) = (Arc::clone(&self.file), Arc::clone(&self.log));
-        let done = tokio::task::spawn_blocking(move || {
-            let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
-            let done = work(&mut file);
-            log.get().map_or(Ok(()), |log| log.append(&file)).and(done)
-        });
-        let failed = |why: String| Reject::new(Reason::ShuttingDown, format!("the file of receipts failed: {why}"));
-        done.await.map_err(|error| failed(error.to_string()))?.map_err(|error| failed(error.to_string()))
+        Ok(self.side.with(work).await?)
     }
 }
 

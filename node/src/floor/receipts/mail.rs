@@ -17,12 +17,13 @@ use stockmesh_types::{NodeId, Reason, Reject};
 use super::journal::Journal;
 use super::layout::title;
 use super::{answer, entries, letterhead};
+use crate::copies::polling::{Round, RoundError};
+use crate::copies::side_file::scrub;
 use crate::floor::Floor;
 use crate::floor::desk::{QUICK, ask};
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::paper::roll::{to_pdf, to_text};
-use crate::side_file::scrub;
 
 /// Longer than the desk waits for the mail server.
 const DEADLINE: Duration = Duration::from_secs(100);
@@ -64,20 +65,17 @@ pub(super) fn take_due(file: &Connection, now_ms: i64) -> rusqlite::Result<Optio
 }
 
 /// Updates the journal, and sends the mails that are due. The inner error passes by itself.
-pub(super) async fn send_due(floor: &Floor, node: &NodeId) -> Result<Result<(), String>, Reject> {
-    let journal = match floor.journal(node).await {
-        Ok(journal) => journal,
-        Err(reject) => return Ok(Err(reject.to_string())),
-    };
+pub(super) async fn send_due(floor: &Floor, node: &NodeId) -> Round {
+    let journal = floor.journal(node).await.map_err(|reject| RoundError::Peer(reject.to_string()))?;
     while let Some(sealed) = journal.with(|file| take_due(file, now_ms())).await? {
         let Some(request) = journal.key.open(&sealed) else { continue };
         match send(floor.desk.clone(), journal.clone(), request).await {
             Ok(true) => {}
-            Ok(false) => return Ok(Err("a receipt waits to be mailed".to_owned())),
+            Ok(false) => return Err(RoundError::Peer("a receipt waits to be mailed".to_owned())),
             Err(reject) => tracing::info!(%node, error = %reject, "a receipt can't be mailed"),
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
 async fn enqueue(floor: &Floor, person: &Person, form: &Form) -> Result<Value, Reject> {

@@ -32,8 +32,8 @@ use tokio::sync::watch;
 
 use super::Floor;
 use super::people::Person;
+use crate::copies::polling::poll;
 use crate::paper::roll::Row;
-use crate::polling::poll;
 use crate::writer::View;
 use entry::{Entry, Kind, parse_number};
 use journal::select;

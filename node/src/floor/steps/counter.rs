@@ -9,13 +9,13 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{Reason, Reject};
 
 use super::{Doing, Done, Form};
+use crate::copies::prices::Basket;
 use crate::floor::inside::Inside;
 use crate::floor::till::basket::{self, Review};
 use crate::floor::till::known_sale::KnownSale;
 use crate::floor::till::tenders::{self, check_drawer, check_loads};
 use crate::floor::till::{cards, swaps};
 use crate::grpc::controls::Excess;
-use crate::prices::Basket;
 
 /// Override reason for a price that no longer matches the list.
 const AS_SHOWN: &str = "the handheld showed this price";

@@ -9,10 +9,10 @@ use stockmesh_types::gtin::spellings;
 use stockmesh_types::{Reason, Reject, quantity};
 
 use super::{Doing, Done};
+use crate::copies::items::Finding;
 use crate::floor::stock::office::set_barcode;
 use crate::grpc::Hosted;
 use crate::grpc::parse::{MAX_LINES, stock_key_of_token};
-use crate::items::Finding;
 
 /// Open findings of a site: the desk is asked about each one every few seconds.
 const MAX_FINDINGS: usize = 200;

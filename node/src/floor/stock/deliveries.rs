@@ -13,13 +13,13 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{OrderId, Reject};
 
 use super::{Link, Visit, fields};
+use crate::copies::sites::Sites;
 use crate::floor::jobs::{Job, Kind, goods};
 use crate::floor::lists::{job, job_page, links};
 use crate::floor::page::{Head, huge, page};
 use crate::floor::people::Person;
 use crate::floor::texts::Texts;
 use crate::floor::{Floor, handheld, waiting};
-use crate::sites::Sites;
 
 const RECEIVE: &str = "NodeService/ReceiveStock";
 

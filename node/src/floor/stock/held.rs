@@ -14,12 +14,12 @@ use stockmesh_types::{ItemId, OrderId, Reject, StockKey};
 
 use super::deliveries::Senders;
 use super::{Visit, fields, goods};
+use crate::copies::items::Finding;
 use crate::decisions::held_goods;
 use crate::floor::Floor;
 use crate::floor::jobs::{Line, line_of};
 use crate::floor::people::Person;
 use crate::floor::texts::{Texts, filled};
-use crate::items::Finding;
 use crate::writer::View;
 
 const MOST_ROWS: usize = 100;

@@ -21,16 +21,15 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_proto::feed::v1::ReceiptKind;
 use stockmesh_service::Cluster;
-use stockmesh_service::status::explain;
 use stockmesh_types::gtin::lookup_code;
 use stockmesh_types::{ItemId, NodeId, OrderId, Principal, PrincipalKind, Reject, StockKey};
 use tokio::sync::watch;
 
+use crate::copies::items::Finding;
+use crate::copies::polling::{Round, poll};
 use crate::floor::Floor;
 use crate::floor::steps::is_later;
 use crate::grpc::Hosted;
-use crate::items::Finding;
-use crate::polling::poll;
 use crate::writer::{By, View};
 
 /// Longest wait of an item's page for the other sites' stock.
@@ -100,14 +99,12 @@ async fn carry_out(hosted: &Hosted, Finding { key, report, answer }: &Finding) -
     }
 }
 
-/// The inner error comes from the desk.
-async fn round(desk: &Cluster, node: &NodeId, hosted: &Hosted) -> Result<Result<(), String>, Reject> {
+async fn round(desk: &Cluster, node: &NodeId, hosted: &Hosted) -> Round {
     let request = &FetchSuppliersRequest { node: node.to_string(), version: hosted.items.suppliers().await.version };
     let ask = |channel| async move { SiteGoodsServiceClient::new(channel).fetch_suppliers(request.clone()).await };
-    match desk.call(ask).await {
-        Ok(list) if list.version != request.version => hosted.items.set_suppliers(list).await?,
-        Ok(_) => {}
-        Err(status) => return Ok(Err(explain(&status))),
+    let list = desk.call(ask).await?;
+    if list.version != request.version {
+        hosted.items.set_suppliers(list).await?;
     }
     let mut items = BTreeSet::new();
     for mut finding in hosted.items.findings().await {
@@ -119,10 +116,8 @@ async fn round(desk: &Cluster, node: &NodeId, hosted: &Hosted) -> Result<Result<
         }
         let request = &ReportFindingRequest { node: node.to_string(), finding: Some(finding.report.clone()) };
         let ask = |channel| async move { SiteGoodsServiceClient::new(channel).report_finding(request.clone()).await };
-        let before = match desk.call(ask).await {
-            Ok(answer) => std::mem::replace(&mut finding.answer, answer),
-            Err(status) => return Ok(Err(explain(&status))),
-        };
+        let answer = desk.call(ask).await?;
+        let before = std::mem::replace(&mut finding.answer, answer);
         let is_settled = match carry_out(hosted, &finding).await {
             Err(reject) if !is_later(&reject) => {
                 tracing::info!(%node, error = %reject, "a finding can't be booked as it was scanned: its order waits as any delivery");
@@ -134,7 +129,7 @@ async fn round(desk: &Cluster, node: &NodeId, hosted: &Hosted) -> Result<Result<
             hosted.items.update_finding(&finding.key, (!is_settled).then_some(&finding)).await?;
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
 /// Calls for every node of the process until shutdown.

@@ -22,10 +22,10 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{NodeId, OrderId, Reason, Reject, RejectKind};
 use tokio::sync::{OwnedMutexGuard, watch};
 
+use crate::copies::polling::{Round, poll};
 use crate::floor::Floor;
 use crate::floor::desk::{SLOW, ask};
 use crate::floor::receipts::journal::{Journal, decoded};
-use crate::polling::poll;
 
 pub(in crate::floor) const TABLES: &str = "
 CREATE TABLE IF NOT EXISTS attempt (id TEXT PRIMARY KEY, is_open INTEGER NOT NULL, asked_ms INTEGER NOT NULL, body BLOB NOT NULL) STRICT;
@@ -295,7 +295,7 @@ impl Attempts<'_> {
         Ok(())
     }
 
-    async fn sweep(&self) -> Result<Result<(), String>, Reject> {
+    async fn sweep(&self) -> Round {
         let (clock, now) = (self.floor.clock(self.node), now_ms());
         for attempt in self.open().await? {
             let is_left_over = now - attempt.asked_ms > UNSENT_MS && clock.day(attempt.asked_ms) != clock.day(now);
@@ -305,7 +305,8 @@ impl Attempts<'_> {
             self.go_on(&attempt.id).await?;
         }
         let sql = "DELETE FROM attempt WHERE is_open = 0 AND asked_ms < ?1";
-        self.journal.with(move |file| file.execute(sql, [now - REMEMBERED_MS])).await.map(|_| Ok(()))
+        self.journal.with(move |file| file.execute(sql, [now - REMEMBERED_MS])).await?;
+        Ok(())
     }
 }
 

@@ -16,6 +16,7 @@ use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject, StockK
 
 use super::{SELLS, catalog, reply, swaps, tenders};
 use crate::actor::By;
+use crate::copies::prices::{Agreed, Basket, BasketLine, Manual, PricedBasket, PricedLine};
 use crate::floor::Floor;
 use crate::floor::bundle::CodeEntry;
 use crate::floor::counter::{APPROVES, agreed};
@@ -24,7 +25,6 @@ use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
 use crate::grpc::parse::MAX_LINES;
-use crate::prices::{Agreed, Basket, BasketLine, Manual, PricedBasket, PricedLine};
 use crate::writer::View;
 
 const WHOLE_PPM: u32 = 1_000_000;

@@ -15,12 +15,12 @@ use stockmesh_types::{ItemId, NodeId, Reason, Reject, StockKey};
 use tokio::sync::Mutex;
 
 use super::{SELLS, reply};
+use crate::copies::items::full_name;
 use crate::floor::bundle::{CodeEntry, complete, known, known_bundle};
 use crate::floor::counter::APPROVES;
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::{Floor, query};
-use crate::items::full_name;
 use crate::writer::View;
 
 /// Most search results, and most quick keys.

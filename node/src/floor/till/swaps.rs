@@ -13,10 +13,10 @@ use stockmesh_types::{ItemId, Reason, Reject, share};
 use super::basket::sku;
 use super::known_sale::KnownSale;
 use super::{reply, returns};
+use crate::copies::prices::{Basket, Manual, PricedBasket};
 use crate::floor::people::{Agreement, Person};
 use crate::floor::steps::Form;
 use crate::floor::{Floor, orders};
-use crate::prices::{Basket, Manual, PricedBasket};
 
 /// Subject of these tickets. No sale has this id, so none of them approves a discount.
 const SWAP: &str = "!swap";
