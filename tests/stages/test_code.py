@@ -1,5 +1,6 @@
 """Stages that check the sources, and run the tests in Rust."""
 
+import json
 import os
 import re
 import shutil
@@ -37,7 +38,11 @@ def stage_lint() -> None:
     run(modules / ".bin/eslint", "--config", ".ci/eslint.config.cjs", "--max-warnings", "0", *linted(*scripts), env={"NODE_PATH": str(modules)})
     if shipped := linted(*scripts, ":!tests", ":!.ci"):
         language = ["--target", "es2022", "--module", "preserve", "--moduleDetection", "force"]
-        run(modules / ".bin/tsc", "--allowJs", "--checkJs", "--noEmit", "--strict", *language, *shipped)
+        # The floor's scripts lie by job, and are served from one folder. Only a project file can say so.
+        jobs = [str(folder) for folder in Path("node/src/floor").resolve().iterdir() if folder.is_dir()]
+        project = work("tsconfig.json")
+        project.write_text(json.dumps({"files": [str(Path(file).resolve()) for file in shipped], "compilerOptions": {"rootDirs": jobs}}))
+        run(modules / ".bin/tsc", "--allowJs", "--checkJs", "--noEmit", "--strict", *language, "--project", project)
 
 
 def stage_php() -> None:

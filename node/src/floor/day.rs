@@ -8,9 +8,9 @@ use axum::response::Response;
 use maud::html;
 use stockmesh_types::{AllocationId, Reason};
 
-use super::jobs::out::{back_to, tote_of};
-use super::page::{Head, huge as plate_text, page, refused as refusal_page, step};
+use super::frame::page::{Head, huge as plate_text, page, refused as refusal_page, step};
 use super::people::Person;
+use super::picking::job::{back_to, tote_of};
 use super::steps::Form;
 use super::texts::{Texts, filled, sentence};
 use super::waiting::{Stage, Waiting, look};
@@ -49,7 +49,7 @@ fn to_do(view: &View<'_>, t: &Texts, number: u64, step: RefusedStep) -> ToDo {
         let tote = tote_of(&batches::stored(view.archive), work.order_id.as_str());
         let tote =
             if tote.is_empty() { tote } else { format!(" {}.", filled(t.warehouse.wh_in_tote, &[("tote", &tote)])) };
-        let why = if work.handling.pickup_id.is_empty() { why.as_str() } else { t.outbound.unpack_bag };
+        let why = if work.handling.pickup_id.is_empty() { why.as_str() } else { t.pickups.unpack_bag };
         let why = format!("{}.{tote} {why}", t.order(work.order_id.as_str()));
         return ToDo { number, head: t.n(t.put_back, units), huge: bin, name, why, person, made_ms };
     }
@@ -150,7 +150,7 @@ pub async fn end(State(floor): State<Arc<Floor>>, person: Person, headers: Heade
         }
     };
     let has_till = floor.settings.counter.is_some() && floor.may(&person, super::receipts::SELLS);
-    let has_carrier = super::parcels::desk_has_carrier(&floor, &person).await;
+    let has_carrier = super::packing::parcels::desk_has_carrier(&floor, &person).await;
     let foot = html! {
         a.button href="/" { (t.home) }
         @if has_carrier { a.button href="/manifest" { (t.warehouse.manifests) } }

@@ -7,16 +7,15 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use maud::{Html, html};
 
-use super::counter::APPROVES;
 use super::drawer::SIGNS;
-use super::page::{Head, page, refused};
-use super::parcels::late_labels;
+use super::frame::page::{Head, page, refused};
+use super::packing::parcels::late_labels;
 use super::people::Person;
-use super::stock::held;
 use super::texts::{LANGUAGES, Texts, filled};
+use super::till::counter::APPROVES;
 use super::waiting::{Stage, Waiting, look};
 use super::warehouse::{LEADS, batch_rows};
-use super::{Floor, handheld};
+use super::{Floor, handheld, held};
 use crate::warehouse::{equipment, refills};
 use crate::writer::View;
 
@@ -105,7 +104,7 @@ fn entries(floor: &Floor, person: &Person, waiting: &Waiting) -> Vec<Entry> {
         ),
         (
             "CountService/ReviewCount",
-            Entry { href: "/count", name: t.inbound.review_counts, small: String::new(), count: waiting.reviews.len() },
+            Entry { href: "/count", name: t.counts.review_counts, small: String::new(), count: waiting.reviews.len() },
         ),
         (
             "StockService/PutAwayStock",
@@ -159,7 +158,7 @@ pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     }
     let count = held::count(&floor, &person).await;
     if count > 0 {
-        entries.push(Entry { href: "/held", name: t.inbound.held, small: t.inbound.not_for_sale.to_owned(), count });
+        entries.push(Entry { href: "/held", name: t.held.held, small: t.held.not_for_sale.to_owned(), count });
     }
     let next = waiting.soonest().and_then(|order| {
         let (clock, time) = (floor.clock(&person.node), order.cut_off_ms?);
@@ -185,7 +184,7 @@ pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     let sells = floor.settings.counter.is_some() && floor.may(&person, "CounterService/Sell");
     let foot = html! {
         @if sells { a.button href="/sell" { (t.sell) } }
-        @if floor.may(&person, super::till::returns::RECEIVES) { a.button href="/return" { (t.take_back) } }
+        @if floor.may(&person, super::returns::RECEIVES) { a.button href="/return" { (t.take_back) } }
         @if has_trolleys && floor.may(&person, LEADS) { a.button href="/board" { (t.warehouse.board) } }
         a.button href="/more" { (t.more) }
     };
@@ -202,15 +201,15 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
         ("FulfillmentService/CreateLabel", "/parcel", t.print_again),
         ("FulfillmentService/CreateLabel", "/manifest", t.warehouse.manifests),
         (LEADS, "/board", t.warehouse.board),
-        ("NodeService/ListTasks", "/transfer", t.outbound.transfers),
+        ("NodeService/ListTasks", "/transfer", t.transfers.transfers),
         ("DrawerService/CountDrawer", "/drawer", t.drawer),
         (super::receipts::SELLS, "/sales", t.receipts.recent_sales),
         (super::receipts::SELLS, "/report", t.receipts.day_report),
-        ("StockService/ListHoldings", "/find", t.inbound.find_item),
+        ("StockService/ListHoldings", "/find", t.receiving.find_item),
         ("NodeService/ReceiveStock", "/receive", t.receive),
         ("StockService/PutAwayStock", "/put-away", t.put_away),
-        ("CountService/ListCounts", "/count", t.inbound.counts),
-        ("StockService/ListHoldings", "/held", t.inbound.held),
+        ("CountService/ListCounts", "/count", t.counts.counts),
+        ("StockService/ListHoldings", "/held", t.held.held),
         ("StockService/ListBins", "/bins", t.where_it_is),
         (LEADS, "/equipment", t.warehouse.equipment),
         ("NodeService/ListTasks", "/scanner", t.scanner),
@@ -218,7 +217,7 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
         (super::receipts::MANAGES, "/printer", t.receipts.printer),
     ];
     let has_counter = floor.settings.counter.is_some();
-    let has_carrier = super::parcels::desk_has_carrier(&floor, &person).await;
+    let has_carrier = super::packing::parcels::desk_has_carrier(&floor, &person).await;
     let shown = |method: &str, href: &str| {
         floor.may(&person, method)
             && (has_carrier || href != "/manifest")

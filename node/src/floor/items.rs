@@ -16,11 +16,11 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, StockKey};
 
 use super::Floor;
+use super::frame::page::{Head, page, refused};
+use super::frame::statics::FOR_GOOD;
 use super::jobs::Job;
 use super::lists::links;
-use super::page::{Head, page, refused};
 use super::people::Person;
-use super::statics::FOR_GOOD;
 use crate::copies::items::{SiteItems, full_name, media_type, parts_of};
 use crate::copies::prices::DayPrices;
 use crate::writer::View;

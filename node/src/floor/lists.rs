@@ -10,15 +10,15 @@ use maud::{Html, html};
 use stockmesh_proto::node::v1::Trolley;
 use stockmesh_types::{OrderId, Reject};
 
+use super::frame::page::{Head, json, page, redirect, refused, step};
 use super::items::shown;
-use super::jobs::out::Walk;
-use super::jobs::{Job, Line, out, plain};
-use super::page::{Head, json, page, redirect, refused, step};
+use super::jobs::{Job, Line, plain};
 use super::people::Person;
+use super::picking::job::Walk;
 use super::texts::filled;
 use super::waiting::{OpenOrder, Stage, look};
 use super::warehouse::{batch_rows, trolley_address};
-use super::{Floor, handheld, query};
+use super::{Floor, handheld, picking, query};
 use crate::engine::handhelds::last_step;
 use crate::warehouse::batches::{Load, loads};
 use crate::warehouse::equipment;
@@ -105,7 +105,7 @@ pub(super) fn order_rows<'a>(
     let t = person.texts;
     let by = |order: &OpenOrder| {
         if !order.destination.is_empty() {
-            return filled(t.outbound.to_site, &[("site", &floor.api.sites().name(&order.destination))]);
+            return filled(t.transfers.to_site, &[("site", &floor.api.sites().name(&order.destination))]);
         }
         let time = order.cut_off_ms.map(|time| floor.clock(&person.node).time(time, now_ms, t));
         time.map_or_else(String::new, |time| filled(t.by, &[("time", &time)]))
@@ -130,7 +130,9 @@ async fn walk_page(floor: &Floor, person: &Person, headers: &HeaderMap, walk: Wa
         };
         Ok(match loads.iter().find(is_other) {
             Some(load) => Err(trolley_address(&load.batch.trolley)),
-            None => Ok(Job { taken: last_step(view.archive, &handheld), ..out::pick(view, t, &walk, &loads)? }),
+            None => {
+                Ok(Job { taken: last_step(view.archive, &handheld), ..picking::job::pick(view, t, &walk, &loads)? })
+            }
         })
     };
     match floor.look(person, "FulfillmentService/GetPickList", look).await {

@@ -5,47 +5,43 @@
 //!            ── steps ────────> steps ──> inside: the node's own methods, as the person
 //! ```
 //!
-//! An offline handheld keeps working from its stored data: jobs ([`bundle`]), pages (`static/sw.js`), and numbered steps, which are people's actions
-//! (`static/send.js`). Its steps take effect in order and exactly once, even days later.
+//! An offline handheld keeps working from its stored data: jobs ([`frame::bundle`]), pages (`frame/sw.js`), and numbered steps, which are people's actions
+//! (`frame/send.js`). Its steps take effect in order and exactly once, even days later.
 //!
 //! Must not be here: a decision about stock. The node's methods decide, under the access table.
 //!
-//! Reading order: [`settings`], [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], `till`, [`drawer`], [`scan`], [`bundle`], then the small
-//! modules. Texts are in [`texts`], a file for each language.
+//! A job is a folder with its pages, steps, texts and scripts: `till`, `drawer`, `returns`, `receipts`, `desk`, `receiving`, `stock`, `counts`,
+//! `held`, `picking`, `packing`, `pickups`, `transfers`, `warehouse`.
+//!
+//! Reading order of what they share: [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], [`scan`], [`frame`], [`texts`].
 
-pub mod bundle;
 pub mod clock;
-pub mod coins;
-pub mod counter;
+mod counts;
 pub mod day;
 mod desk;
-pub mod devices;
 pub mod drawer;
+pub mod frame;
+mod held;
 pub mod home;
 pub mod inside;
 pub mod items;
 pub mod jobs;
 pub mod lists;
-pub mod orders;
 pub mod pace;
 mod packing;
-pub mod page;
-pub mod parcels;
 pub mod people;
+pub mod picking;
 pub mod pickups;
-pub mod prices;
 pub mod printers;
 pub mod receipts;
-pub mod refunds;
+mod receiving;
+pub mod returns;
 pub mod scan;
 pub mod settings;
-mod statics;
 pub mod steps;
 mod stock;
-pub mod team;
 pub mod texts;
-mod till;
-pub mod tills;
+pub mod till;
 pub mod transfers;
 pub mod waiting;
 mod warehouse;
@@ -77,14 +73,15 @@ use crate::engine::opened_ms;
 use crate::grpc::{Hosted, NodeApi, PACKAGE};
 use crate::writer::View;
 use clock::SiteClock;
-use devices::Terminal;
+use frame::visit::shows;
 use inside::Inside;
 use people::{Person, Tickets, signed_in};
-use prices::Prices;
 use printers::Printer;
 use receipts::journal::Journal;
 use settings::FloorSettings;
-use tills::Tills;
+use till::devices::Terminal;
+use till::prices::Prices;
+use till::third_party::Tills;
 
 /// Cookie with the random name that a handheld chose.
 const HANDHELD: &str = "floor_handheld";
@@ -127,7 +124,7 @@ pub struct Floor {
     prices: Prices,
     pinned_keys: till::catalog::PinnedKeys,
     card_turns: till::attempts::Turns,
-    unfinished_refunds: refunds::Unfinished,
+    unfinished_refunds: returns::refunds::Unfinished,
     /// The label printer, if any.
     pub printer: Option<Printer>,
     /// The office printer, if any.
@@ -143,7 +140,7 @@ pub struct Floor {
     /// Tills that call by JSON.
     tills: Tills,
     /// The people on each job.
-    pub team: team::Team,
+    pub team: frame::team::Team,
     /// Units that people have picked and packed lately.
     pub pace: pace::Pace,
     clocks: BTreeMap<NodeId, SiteClock>,
@@ -181,15 +178,15 @@ impl Floor {
             prices: Prices::new(settings.counter.as_ref())?,
             printer: settings.label_printer.clone().map(Printer::Labels).or_else(|| office_printer.clone()),
             office_printer,
-            terminal: terminal.map(devices::terminal),
+            terminal: terminal.map(till::devices::terminal),
             network,
             tills: Tills::open(&settings.tills)?,
             clocks: nodes.iter().map(clock).collect(),
-            team: team::Team::default(),
+            team: frame::team::Team::default(),
             pace: pace::Pace::new(now),
             pinned_keys: till::catalog::PinnedKeys::new(data_dir),
             card_turns: till::attempts::Turns::default(),
-            unfinished_refunds: refunds::Unfinished::default(),
+            unfinished_refunds: returns::refunds::Unfinished::default(),
             seen: Mutex::default(),
             settings,
             api,
@@ -344,35 +341,41 @@ pub fn router(floor: &Arc<Floor>) -> Router {
         .route("/station", post(packing::choose_station))
         .merge(warehouse::routes())
         .merge(stock::routes())
+        .route("/receive", shows(receiving::show))
+        .route("/receive/close", shows(receiving::close))
+        .route("/receive/unordered", shows(receiving::unordered))
+        .route("/count", shows(counts::show))
+        .route("/count/review", shows(counts::review))
+        .route("/held", shows(held::show))
         .route("/picture/{hash}", get(items::picture))
         .merge(till::routes())
-        .route("/agree", post(counter::agree))
-        .route("/refund", get(refunds::refunds).post(refunds::decide))
+        .route("/agree", post(till::counter::agree))
+        .route("/refund", get(returns::refunds::refunds).post(returns::refunds::decide))
         .route("/drawer", get(drawer::drawer))
         .route("/drawer/sign", post(drawer::sign))
         .route("/drawer/use", post(drawer::choose))
         .route("/pickup", get(pickups::pickups))
         .route("/set-aside", get(pickups::set_aside))
-        .route("/parcel", get(parcels::parcel))
-        .route("/label.pdf", get(parcels::label))
-        .route("/slip.pdf", get(parcels::slip))
-        .route("/customs.pdf", get(parcels::customs))
+        .route("/parcel", get(packing::parcels::parcel))
+        .route("/label.pdf", get(packing::parcels::label))
+        .route("/slip.pdf", get(packing::parcels::slip))
+        .route("/customs.pdf", get(packing::parcels::customs))
         .route("/bag.pdf", get(pickups::bag))
         .route("/transfer", get(transfers::transfers).post(transfers::request))
-        .route("/team", post(team::report))
+        .route("/team", post(frame::team::report))
         .route("/refused", get(day::refused))
         .route("/day", get(day::end))
         .route("/scanner", get(home::scanner))
         .route("/do", post(steps::take))
         .route("/terminal", post(pay))
         .route("/link", get(link))
-        .route("/bundle.json", get(bundle::bundle))
-        .route("/code.json", get(bundle::code))
-        .route("/v1/{service}/{method}", post(tills::call))
-        .route("/shell", get(bundle::shell))
+        .route("/bundle.json", get(frame::bundle::bundle))
+        .route("/code.json", get(frame::bundle::code))
+        .route("/v1/{service}/{method}", post(till::third_party::call))
+        .route("/shell", get(frame::bundle::shell))
         .merge(receipts::routes())
         .merge(desk::routes())
-        .merge(statics::routes())
+        .merge(frame::statics::routes())
         .fallback(nothing_there)
         .with_state(Arc::clone(floor))
 }
@@ -393,7 +396,12 @@ pub async fn start(floor: Floor, stopping: watch::Receiver<bool>) -> anyhow::Res
     let pages = serve(floor.api.with_notes(router(&floor), true), HEADERS, listener, tls, stopping.clone());
     Ok(async move {
         let cards = till::attempts::follow(&floor, stopping.clone());
-        tokio::join!(pages, cards, receipts::follow(&floor, stopping.clone()), stock::office::follow(&floor, stopping));
+        tokio::join!(
+            pages,
+            cards,
+            receipts::follow(&floor, stopping.clone()),
+            receiving::office::follow(&floor, stopping)
+        );
     })
 }
 
@@ -434,7 +442,7 @@ fn json_answer(value: &impl serde::Serialize) -> Response {
 async fn nothing_there(State(floor): State<Arc<Floor>>, request: Request) -> Response {
     let Some(person) = signed_in(&floor, request.headers()) else { return StatusCode::NOT_FOUND.into_response() };
     let message = format!("there is nothing at {}", request.uri().path());
-    let mut answer = page::refused(&floor, &person, &Reject::new(Reason::InvalidValue, message));
+    let mut answer = frame::page::refused(&floor, &person, &Reject::new(Reason::InvalidValue, message));
     *answer.status_mut() = StatusCode::NOT_FOUND;
     answer
 }

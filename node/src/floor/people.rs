@@ -25,7 +25,7 @@ use stockmesh_service::{Caller, secret_file};
 use stockmesh_types::{NodeId, Principal, PrincipalKind, Reason, Reject, Role, RoleGrant};
 
 use super::Floor;
-use super::page::{bare, redirect};
+use super::frame::page::{bare, redirect};
 use super::steps::Form;
 use super::texts::{Texts, preferred};
 

@@ -19,8 +19,8 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::gtin::spellings;
 use stockmesh_types::{ItemId, OrderId, Reason, Reject};
 
+use super::frame::page::{redirect, refused};
 use super::lists::next_of;
-use super::page::{redirect, refused};
 use super::people::Person;
 use super::waiting::{OpenOrder, Stage, orders};
 use super::warehouse::trolley_address;

@@ -132,7 +132,7 @@ fn keys_that_could_be_guessed_or_mixed_up_are_refused() {
         (vec![file("till-1", KEY), file("till-2", KEY)], "another till has this key"),
         (vec![("till-3".to_owned(), dir.path().join("missing"))], "missing"),
     ] {
-        let error = stockmesh_node::floor::tills::Tills::open(&files.into_iter().collect()).unwrap_err();
+        let error = stockmesh_node::floor::till::third_party::Tills::open(&files.into_iter().collect()).unwrap_err();
         assert!(format!("{error:#}").contains(why), "{error:#}");
     }
 }

@@ -26,7 +26,7 @@ use stockmesh_service::status::{explain, reject_of};
 use stockmesh_types::{Reason, Reject, RejectKind};
 use tonic::transport::Channel;
 
-use super::page::{Head, page};
+use super::frame::page::{Head, page};
 use super::people::Person;
 use super::receipts::{SELLS, answer};
 use super::steps::Form;

@@ -18,12 +18,13 @@ use stockmesh_types::{ItemId, Reason, Reject};
 
 use super::{QUICK, SLOW, add_customer, ask, cashier, customers, form_page, hidden, if_silent};
 use crate::copies::items::full_name;
-use crate::floor::page::{huge, redirect};
+use crate::floor::Floor;
+use crate::floor::frame::page::{huge, redirect};
 use crate::floor::people::Person;
 use crate::floor::receipts::SELLS;
+use crate::floor::returns::refunds;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
-use crate::floor::{Floor, refunds};
 use crate::grpc::parse::MAX_LINES;
 use crate::writer::View;
 

@@ -15,13 +15,13 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{Reason, Reject, RequestId};
 
 use super::{QUICK, SLOW, ask, cashier, form_page, hidden, if_silent, is_silence};
-use crate::floor::page::{huge, redirect};
+use crate::floor::Floor;
+use crate::floor::frame::page::{huge, redirect};
 use crate::floor::people::Person;
 use crate::floor::receipts::entry::{Entry, Kind};
 use crate::floor::receipts::{SELLS, actions, journal};
 use crate::floor::steps::Form;
-use crate::floor::till::{cards, setup};
-use crate::floor::{Floor, counter};
+use crate::floor::till::{cards, counter, setup};
 
 async fn amount_due(
     floor: &Floor,

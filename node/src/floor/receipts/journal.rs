@@ -18,9 +18,10 @@ use crate::copies::items::{SiteItems, full_name};
 use crate::copies::personal_key::PersonalKey;
 use crate::copies::side_file::{self, SideFile};
 use crate::feed_pages;
+use crate::floor::Floor;
+use crate::floor::returns::refunds;
 use crate::floor::till::attempts;
 use crate::floor::till::setup::{self, Setup};
-use crate::floor::{Floor, refunds};
 use crate::writer::{View, read_feed};
 
 const KIND: side_file::Kind = side_file::Kind {

@@ -5,7 +5,7 @@
 //!                           └──────▶ report
 //! ```
 //!
-//! Each device numbers its receipts in a series of its own (`static/receipt.js`), so it needs no Wi-Fi for the next number.
+//! Each device numbers its receipts in a series of its own (`receipt.js`), so it needs no Wi-Fi for the next number.
 //!
 //! Must not know: how sales are priced or booked.
 
@@ -18,6 +18,7 @@ mod print;
 mod report;
 #[cfg(test)]
 mod tests;
+pub(super) mod texts;
 
 use std::sync::Arc;
 

@@ -16,7 +16,7 @@ use super::entry::{Entry, Kind};
 use super::journal::select;
 use super::layout::{kind_name, title};
 use super::{SELLS, entries, letterhead, search};
-use crate::floor::page::{Head, huge, page, redirect, refused};
+use crate::floor::frame::page::{Head, huge, page, redirect, refused};
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::{Floor, json_answer, query};

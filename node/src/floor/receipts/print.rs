@@ -19,11 +19,13 @@ use super::layout::{till_name, title};
 use super::{MANAGES, SELLS, answer, entries, letterhead, report};
 use crate::engine::handhelds::refused_steps;
 use crate::engine::opened_ms;
-use crate::floor::page::{Head, page, refused};
+use crate::floor::Floor;
+use crate::floor::frame::page::{Head, page, refused};
 use crate::floor::people::Person;
 use crate::floor::printers::ReceiptPrinter;
+use crate::floor::returns::refunds;
 use crate::floor::steps::Form;
-use crate::floor::{Floor, counter, refunds};
+use crate::floor::till::counter;
 use crate::paper::roll::{DRAWER_KICK, Row, to_escpos, to_html, to_pdf};
 use crate::writer::View;
 

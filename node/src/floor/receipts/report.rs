@@ -20,7 +20,7 @@ use super::journal::select;
 use super::layout::{TaxTable, long_date, tender_name, till_name};
 use super::{MANAGES, SELLS, letterhead};
 use crate::floor::drawer::{breakdown, replaced};
-use crate::floor::page::{Head, page, refused};
+use crate::floor::frame::page::{Head, page, refused};
 use crate::floor::people::Person;
 use crate::floor::texts::{Texts, filled};
 use crate::floor::{Floor, query};

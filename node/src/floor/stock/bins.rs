@@ -8,12 +8,12 @@ use stockmesh_proto::common::v1::Condition;
 use stockmesh_proto::convert;
 use stockmesh_proto::node::v1::Holding;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{ItemId, Reject};
+use stockmesh_types::{ItemId, Reject, StockKey};
 
-use super::{Link, Visit, count_button, fields, goods, item_address};
-use crate::floor::jobs::goods::home_bin;
+use super::{count_button, goods, item_address};
+use crate::floor::frame::page::huge;
+use crate::floor::frame::visit::{Link, Visit, fields};
 use crate::floor::lists::{links, nothing};
-use crate::floor::page::huge;
 use crate::floor::texts::filled;
 use crate::floor::waiting;
 use crate::warehouse::equipment;
@@ -114,7 +114,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
         view.state.check_bin(bin.as_ref())?;
         let row = |holding: &Holding| {
             let of = goods(view, &holding.stock_key);
-            let small = if holding.condition() == Condition::Sellable { "" } else { t.inbound.not_for_sale };
+            let small = if holding.condition() == Condition::Sellable { "" } else { t.held.not_for_sale };
             let units = of.shown(holding.quantity);
             (item_address(&of.item), of.name, small.to_owned(), units)
         };
@@ -122,7 +122,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
     };
     let rows: Vec<Link> = visit.look("StockService/ListHoldings", look).await?;
     let main = html! { section.plate { h1 { (t.holds(rows.len())) " " (huge(&name)) } } (links(&rows)) };
-    let foot = html! { a.button href="/" { (t.home) } (count_button(&visit, t.inbound.start_count, ("bin", &name))) };
+    let foot = html! { a.button href="/" { (t.home) } (count_button(&visit, t.counts.start_count, ("bin", &name))) };
     Ok(visit.page(&name, &main, &foot))
 }
 
@@ -141,9 +141,9 @@ pub(super) async fn list(visit: Visit) -> Result<Response, Reject> {
         @if visit.may("StockService/SetBins") {
             form method="post" action="/do" {
                 (fields("bin-new", "/bins", &[]))
-                label for="bin" { (t.inbound.new_bin) }
+                label for="bin" { (t.stock.new_bin) }
                 input id="bin" name="bin" autocomplete="off" maxlength="32" data-takes="codes" required;
-                button { (t.inbound.create_bin) }
+                button { (t.stock.create_bin) }
                 button name="kind" value="reserve" { (t.warehouse.create_reserve) }
             }
         }
@@ -151,4 +151,13 @@ pub(super) async fn list(visit: Visit) -> Result<Response, Reject> {
     };
     let foot = html! { @if let Some(last) = bins.next_after { a.button href={ "/bins?after=" (encoded(last.as_str())) } { (t.more) } } };
     Ok(visit.page(t.where_it_is, &main, &foot))
+}
+
+/// The bin with the most sellable units of a stock key; empty: no bin has any.
+#[must_use]
+pub fn home_bin(view: &View<'_>, key: &StockKey) -> String {
+    let filter = HoldingFilter { item: Some(key.item.clone()), bin: None };
+    let held = view.state.holdings(None, 200, &filter).entries;
+    let here = held.into_iter().filter(|holding| !holding.bin.is_empty() && holding.stock_key == Some(key.into()));
+    here.max_by_key(|holding| holding.quantity).map(|holding| holding.bin).unwrap_or_default()
 }

@@ -12,13 +12,15 @@ use stockmesh_service::web::forms::{encoded, pairs};
 use stockmesh_types::{ItemId, Reject, Role, StockKey};
 
 use super::bins::{self, PUT_AWAY, holdings_of, movable, move_address};
-use super::deliveries::Senders;
-use super::{Link, Visit, count_button, counts, fields, item_address, office};
+use super::{count_button, item_address};
 use crate::decisions::held_goods::open_exceptions;
+use crate::floor::counts;
+use crate::floor::frame::page::huge;
+use crate::floor::frame::visit::{Link, Visit, fields};
 use crate::floor::items::bundle_page;
 use crate::floor::jobs::{Line, line_of};
 use crate::floor::lists::{links, next_of};
-use crate::floor::page::huge;
+use crate::floor::receiving::{Senders, office};
 use crate::floor::scan::wanting;
 use crate::floor::texts::{Texts, filled};
 use crate::floor::waiting::{Stage, orders};
@@ -85,7 +87,7 @@ async fn price(visit: &Visit, item: &ItemId) -> Result<String, Reject> {
 
 fn place(t: &Texts, Holding { bin, lot, .. }: &Holding) -> String {
     let bin = if bin.is_empty() { t.in_no_bin } else { bin };
-    if lot.is_empty() { bin.to_owned() } else { format!("{bin}, {}", filled(t.inbound.lot, &[("lot", lot)])) }
+    if lot.is_empty() { bin.to_owned() } else { format!("{bin}, {}", filled(t.stock.lot, &[("lot", lot)])) }
 }
 
 pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
@@ -105,20 +107,15 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
     let incoming = Senders::of(&visit.floor, &visit.person).await.links(&visit, &incoming);
     let held = cell.quarantined + cell.damaged + cell.in_receiving + cell.return_pending;
     let move_link = |holding: &Holding| {
-        (
-            move_address(&sku, &holding.bin),
-            place(t, holding),
-            t.inbound.move_it.to_owned(),
-            goods.shown(holding.quantity),
-        )
+        (move_address(&sku, &holding.bin), place(t, holding), t.stock.move_it.to_owned(), goods.shown(holding.quantity))
     };
     let (places, is_counted): (Vec<Link>, _) = (movable.iter().map(move_link).collect(), !counts.is_empty());
     let (work, sells) =
         ([orders, counts].concat(), visit.floor.settings.counter.is_some() && visit.may("CounterService/Sell"));
     let figure = match (goods.is_blind, is_missing) {
-        (true, _) => t.inbound.being_counted.to_owned(),
-        (false, true) => t.n(t.inbound.n_on_record, goods.spare),
-        (false, false) => t.n(t.inbound.n_available, goods.spare),
+        (true, _) => t.receiving.being_counted.to_owned(),
+        (false, true) => t.n(t.stock.n_on_record, goods.spare),
+        (false, false) => t.n(t.receiving.n_available, goods.spare),
     };
     let main = html! {
         section.plate {
@@ -126,31 +123,31 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
             p { @if let Some(price) = &price { b { (price) } " · " } (goods.appearance.sku_of(&sku)) }
             (goods.appearance.markup())
         }
-        @if is_missing { p.said { span.care { (t.inbound.reported_missing) } } }
+        @if is_missing { p.said { span.care { (t.stock.reported_missing) } } }
         @if !work.is_empty() { section { h2 { (t.to_do) } (links(&work)) } }
-        section { h2 { (t.inbound.stock_here) }
+        section { h2 { (t.stock.stock_here) }
             ol.lines {
-                li { span { (t.inbound.on_hand) } " " b { (goods.shown(cell.on_hand)) } }
-                @if cell.open > 0 { li { span { (t.inbound.allocated) } " " b { (cell.open) } } }
+                li { span { (t.stock.on_hand) } " " b { (goods.shown(cell.on_hand)) } }
+                @if cell.open > 0 { li { span { (t.stock.allocated) } " " b { (cell.open) } } }
             }
         }
-        @if held > 0 { (links(&[("/held".to_owned(), t.inbound.held.to_owned(), t.inbound.not_for_sale.to_owned(), held.to_string())])) }
+        @if held > 0 { (links(&[("/held".to_owned(), t.held.held.to_owned(), t.held.not_for_sale.to_owned(), held.to_string())])) }
         @if !places.is_empty() && visit.may(PUT_AWAY) { section { h2 { (t.where_it_is) } (links(&places)) } }
-        @if !incoming.is_empty() { section { h2 { (t.inbound.incoming) } (links(&incoming)) } }
-        section { h2 { (t.inbound.elsewhere) }
+        @if !incoming.is_empty() { section { h2 { (t.stock.incoming) } (links(&incoming)) } }
+        section { h2 { (t.stock.elsewhere) }
             @match elsewhere.as_deref() {
-                None => p { (t.inbound.elsewhere_unknown) },
-                Some([]) => p { (t.inbound.elsewhere_none) },
+                None => p { (t.stock.elsewhere_unknown) },
+                Some([]) => p { (t.stock.elsewhere_none) },
                 Some(sites) => {
                     ol.lines { @for site in sites { li { span { (visit.floor.api.sites().name(&site.node)) } " " b { (site.available) } } } }
-                    @if visit.person.roles().contains(&Role::StoreManager) { p { a href={ "/transfer?item=" (encoded(&sku)) } { (t.inbound.request_transfer) } } }
+                    @if visit.person.roles().contains(&Role::StoreManager) { p { a href={ "/transfer?item=" (encoded(&sku)) } { (t.stock.request_transfer) } } }
                 }
             }
         }
     };
     let foot = html! {
         @if cell.on_hand > 0 && visit.may(MOVE) { a.button href={ "/breakage?item=" (encoded(&sku)) } { (t.damaged) } }
-        @if !is_counted { (count_button(&visit, t.inbound.start_count, ("items", &sku))) }
+        @if !is_counted { (count_button(&visit, t.counts.start_count, ("items", &sku))) }
         @if sells { a.button href={ "/sell?scanned=" (encoded(&sku)) } { (t.sell) } }
     };
     Ok(visit.page(&goods.name, &main, &foot))
@@ -162,24 +159,24 @@ pub(super) async fn breakage(visit: Visit) -> Result<Response, Reject> {
     let Here { mut goods, holdings, .. } = visit.look(MOVE, move |view| here(view, t, &item)).await?;
     visit.describe(vec![&mut goods]).await;
     let main = html! {
-        section.plate { h1 { (goods.name) } p { (t.inbound.breakage_how) } (goods.appearance.markup()) }
+        section.plate { h1 { (goods.name) } p { (t.held.breakage_how) } (goods.appearance.markup()) }
         form #breakage method="post" action="/do" {
             (fields("breakage", &item_address(&goods.item), &[("item", &goods.key)]))
             label for="quantity" { (t.quantity) }
             input id="quantity" name="quantity" type="number" min="1" value="1" required;
             @if holdings.len() > 1 {
-                label for="place" { (t.inbound.taken_from) }
+                label for="place" { (t.held.taken_from) }
                 select id="place" name="place" { @for holding in &holdings { option value={ (holding.bin) "|" (holding.lot) } { (place(t, holding)) } } }
             }
             @if holdings.iter().any(|holding| !holding.serials.is_empty()) {
-                label for="serial" { (t.inbound.serial) }
+                label for="serial" { (t.held.serial) }
                 input id="serial" name="serial" autocomplete="off" data-takes="codes" required;
             }
         }
     };
     let foot = html! {
-        button form="breakage" name="choice" value="damaged" { (t.inbound.mark_damaged) }
-        button form="breakage" name="choice" value="write-off" { (t.inbound.write_off) }
+        button form="breakage" name="choice" value="damaged" { (t.held.mark_damaged) }
+        button form="breakage" name="choice" value="write-off" { (t.held.write_off) }
     };
     Ok(visit.page(t.damaged, &main, &foot))
 }

@@ -5,7 +5,8 @@ use maud::{Html, html};
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, Reject, StockKey};
 
-use super::{Visit, count_button, fields, item_address};
+use super::{count_button, item_address};
+use crate::floor::frame::visit::{Visit, fields};
 use crate::floor::jobs::{Line, line_of};
 use crate::floor::people::path;
 use crate::floor::texts::filled;
@@ -37,33 +38,37 @@ fn results(visit: &Visit, title: &str, kept: &[&str], found: &[Line], address: i
         form.plate action=(visit.uri.path()) {
             h1 { (title) }
             @for name in kept { input type="hidden" name=(name) value=(visit.query(name)); }
-            label for="q" { (t.inbound.name_or_sku) }
+            label for="q" { (t.stock.name_or_sku) }
             div.field { input id="q" name="q" value=(query) autocomplete="off" enterkeyhint="search"; button { (t.find) } }
         }
-        @if found.is_empty() && !query.is_empty() { p { (filled(t.inbound.nothing_found, &[("query", &query)])) } }
+        @if found.is_empty() && !query.is_empty() { p { (filled(t.stock.nothing_found, &[("query", &query)])) } }
         ul.work { @for goods in found {
             li { a href=(address(&goods.item)) {
                 b { @if !goods.appearance.picture.is_empty() { img src=(goods.appearance.picture) alt=""; } (goods.name) } " "
                 small { (goods.appearance.sku_of(&goods.item)) } " " span.count { (goods.shown(goods.spare)) }
             } }
         } }
-        @if found.len() == MOST_FOUND { p { (t.inbound.more_found) } }
+        @if found.len() == MOST_FOUND { p { (t.stock.more_found) } }
     }
 }
 
 pub(super) async fn find(visit: Visit) -> Result<Response, Reject> {
-    let (t, found) = (&visit.t.inbound, found(&visit).await?);
+    let (t, found) = (&visit.t.stock, found(&visit).await?);
     let items = found.iter().map(|goods| goods.item.as_str()).collect::<Vec<_>>().join("|");
     let foot = html! {
-        @if !found.is_empty() { (count_button(&visit, &visit.t.n(t.count_these, found.len()), ("items", &items))) }
+        @if !found.is_empty() { (count_button(&visit, &visit.t.n(visit.t.counts.count_these, found.len()), ("items", &items))) }
         @else if !visit.query("q").is_empty() { a.button href={ "/pickup?who=" (encoded(&visit.query("q"))) } { (t.find_pickup) } }
     };
-    Ok(visit.page(t.find_item, &results(&visit, t.find_item, &[], &found, item_address), &foot))
+    Ok(visit.page(
+        visit.t.receiving.find_item,
+        &results(&visit, visit.t.receiving.find_item, &[], &found, item_address),
+        &foot,
+    ))
 }
 
 /// An unknown barcode: first the choice of its item, then the confirmation.
 pub(super) async fn barcode(visit: Visit) -> Result<Response, Reject> {
-    let (t, code, then) = (&visit.t.inbound, visit.query("code"), visit.query("then"));
+    let (t, code, then) = (&visit.t.stock, visit.query("code"), visit.query("then"));
     let title = filled(t.unknown_barcode, &[("code", &code)]);
     let Ok(item) = ItemId::new(&visit.query("item")) else {
         let found = found(&visit).await?;
@@ -81,7 +86,7 @@ pub(super) async fn barcode(visit: Visit) -> Result<Response, Reject> {
         p { (filled(t.attach_effect, &[("code", &code)])) }
     };
     let foot = html! {
-        form method="post" action="/do" { (fields("barcode", &then, &[("item", &goods.item), ("code", &code)])) button.main { (t.attach_barcode) } }
+        form method="post" action="/do" { (fields("barcode", &then, &[("item", &goods.item), ("code", &code)])) button.main { (visit.t.receiving.attach_barcode) } }
     };
     Ok(visit.page(&title, &main, &foot))
 }

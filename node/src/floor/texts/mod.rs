@@ -1,5 +1,5 @@
-//! Every text of these pages: a file for each area, with a line for each text in all languages. To add a language, add a column to `area!`, a
-//! file for its formats, and a line in [`LANGUAGES`]. The compiler reports missing texts.
+//! The languages of the pages. Each job has a file of texts (its area), with a line for each text in all languages. To add a
+//! language, add a column to `area!`, a file for its formats, and a line in [`LANGUAGES`]. The compiler reports missing texts.
 //!
 //! `{n}` stands for a value, and `{n:item/items}` for the word that goes with a number. Scripts read their texts by the
 //! same rules ([`script`]).
@@ -19,37 +19,34 @@ macro_rules! area {
             $(pub $script: &'static str,)*
         }
 
-        pub(super) const EN: Area = Area { $($page: $page_en,)* $($script: $script_en,)* };
-        pub(super) const DE: Area = Area { $($page: $page_de,)* $($script: $script_de,)* };
+        pub(in crate::floor) const EN: Area = Area { $($page: $page_en,)* $($script: $script_en,)* };
+        pub(in crate::floor) const DE: Area = Area { $($page: $page_de,)* $($script: $script_de,)* };
 
         impl Area {
-            pub(super) fn scripts(&self) -> Vec<(&'static str, &'static str)> {
+            pub(in crate::floor) fn scripts(&self) -> Vec<(&'static str, &'static str)> {
                 vec![$((stringify!($script), self.$script)),*]
             }
 
             #[cfg(test)]
-            pub(super) fn pages(&self) -> Vec<(&'static str, &'static str)> {
+            pub(in crate::floor) fn pages(&self) -> Vec<(&'static str, &'static str)> {
                 vec![$((stringify!($page), self.$page)),*]
             }
         }
     };
 }
+pub(super) use area;
 
 mod de;
 mod en;
-pub mod general;
-pub mod inbound;
 pub mod money;
-pub mod outbound;
-pub mod receipts;
 pub mod script;
-pub mod till;
-pub mod warehouse;
 
 use std::fmt::Display;
 
 pub use stockmesh_service::text::sentence;
 use stockmesh_types::{BusinessDate, Reason, Reject};
+
+use super::{counts, frame, held, packing, picking, pickups, receipts, receiving, stock, till, transfers, warehouse};
 
 /// The texts of one language. Each text is named after its content.
 #[derive(Debug, PartialEq, Eq)]
@@ -68,21 +65,23 @@ pub struct Texts {
     pub reasons: &'static [(&'static str, &'static str)],
     /// Short refusals that replace the services' English messages.
     pub refusals: &'static [(Reason, &'static str)],
-    general: general::Area,
-    /// Texts of look-ups, receiving, counts and held goods.
-    pub inbound: inbound::Area,
-    /// Texts of picking, packing, pickups and transfers.
-    pub outbound: outbound::Area,
-    /// Texts of receipts, the day's report, and orders at the counter.
-    pub receipts: receipts::Area,
-    /// Texts of the till.
-    pub till: till::Area,
-    /// Texts of trolleys, boxes, the board and manifests.
-    pub warehouse: warehouse::Area,
+    general: frame::texts::Area,
+    // The areas, one for each job.
+    pub counts: counts::texts::Area,
+    pub held: held::texts::Area,
+    pub packing: packing::texts::Area,
+    pub picking: picking::texts::Area,
+    pub pickups: pickups::texts::Area,
+    pub receipts: receipts::texts::Area,
+    pub receiving: receiving::texts::Area,
+    pub stock: stock::texts::Area,
+    pub till: till::texts::Area,
+    pub transfers: transfers::texts::Area,
+    pub warehouse: warehouse::texts::Area,
 }
 
 impl std::ops::Deref for Texts {
-    type Target = general::Area;
+    type Target = frame::texts::Area;
 
     fn deref(&self) -> &Self::Target {
         &self.general
@@ -136,15 +135,20 @@ impl Texts {
             ("scan_bin", self.scan_bin),
             ("put_there", self.put_there),
         ];
-        let Self { general, inbound, outbound, receipts, till, warehouse, .. } = self;
         [
             item,
-            general.scripts(),
-            inbound.scripts(),
-            outbound.scripts(),
-            receipts.scripts(),
-            till.scripts(),
-            warehouse.scripts(),
+            self.general.scripts(),
+            self.counts.scripts(),
+            self.held.scripts(),
+            self.packing.scripts(),
+            self.picking.scripts(),
+            self.pickups.scripts(),
+            self.receipts.scripts(),
+            self.receiving.scripts(),
+            self.stock.scripts(),
+            self.till.scripts(),
+            self.transfers.scripts(),
+            self.warehouse.scripts(),
         ]
         .concat()
     }
@@ -302,8 +306,14 @@ mod tests {
         let all = |t: &Texts| {
             [
                 t.pages(),
-                t.inbound.pages(),
-                t.outbound.pages(),
+                t.stock.pages(),
+                t.receiving.pages(),
+                t.counts.pages(),
+                t.held.pages(),
+                t.picking.pages(),
+                t.packing.pages(),
+                t.pickups.pages(),
+                t.transfers.pages(),
                 t.receipts.pages(),
                 t.till.pages(),
                 t.warehouse.pages(),

@@ -38,7 +38,7 @@ mod tests {
 
     #[test]
     fn scripts_use_texts_that_there_are() {
-        let scripts = crate::floor::statics::FILES.iter().map(|(.., content)| content.as_str());
+        let scripts = crate::floor::frame::statics::FILES.iter().map(|(.., content)| content.as_str());
         let known: Vec<&str> = LANGUAGES[0].scripts().into_iter().map(|(name, _)| name).collect();
         let used: Vec<&str> = scripts.flat_map(used).filter(|name| name.starts_with(char::is_alphabetic)).collect();
         assert!(used.len() > 40, "the scripts were read: {used:?}");

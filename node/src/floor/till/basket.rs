@@ -14,14 +14,15 @@ use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::till::paid_minor;
 use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject, StockKey};
 
-use super::{SELLS, catalog, reply, swaps, tenders};
+use super::counter::{APPROVES, agreed};
+use super::{SELLS, catalog, reply, tenders};
 use crate::actor::By;
 use crate::copies::prices::{Agreed, Basket, BasketLine, Manual, PricedBasket, PricedLine};
 use crate::floor::Floor;
-use crate::floor::bundle::CodeEntry;
-use crate::floor::counter::{APPROVES, agreed};
+use crate::floor::frame::bundle::CodeEntry;
 use crate::floor::jobs::line_of;
 use crate::floor::people::Person;
+use crate::floor::returns::swaps;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
 use crate::grpc::parse::MAX_LINES;

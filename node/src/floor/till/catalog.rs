@@ -14,10 +14,10 @@ use serde_json::json;
 use stockmesh_types::{ItemId, NodeId, Reason, Reject, StockKey};
 use tokio::sync::Mutex;
 
+use super::counter::APPROVES;
 use super::{SELLS, reply};
 use crate::copies::items::full_name;
-use crate::floor::bundle::{CodeEntry, complete, known, known_bundle};
-use crate::floor::counter::APPROVES;
+use crate::floor::frame::bundle::{CodeEntry, complete, known, known_bundle};
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::{Floor, query};

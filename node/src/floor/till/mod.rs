@@ -1,4 +1,4 @@
-//! The till's two pages, one to sell and one to take goods back, and the data that their scripts (`static/till*.js`) ask for.
+//! The till's two pages, one to sell and one to take goods back, and the data that their scripts (`till*.js`) ask for.
 //!
 //! ```text
 //!   scan ──> basket on the device ──> /till/quote ──> payments ──> step `sell`, at the amounts that the customer saw
@@ -13,11 +13,14 @@ pub(super) mod attempts;
 pub(super) mod basket;
 pub(super) mod cards;
 pub(super) mod catalog;
-pub(super) mod known_sale;
-pub(super) mod returns;
+pub mod counter;
+pub mod devices;
+pub mod prices;
 pub(super) mod setup;
-pub(super) mod swaps;
+pub(super) mod steps;
 pub(super) mod tenders;
+pub(super) mod texts;
+pub mod third_party;
 
 use std::sync::Arc;
 
@@ -31,19 +34,22 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use stockmesh_types::{Currency, Reject};
 
-use super::bundle::CodeEntry;
-use super::counter::{APPROVES, drawer};
-use super::page::{self, Head, refused};
+use super::drawer::coins;
+use super::frame::bundle::CodeEntry;
+use super::frame::page::{self, Head, refused};
+use super::frame::statics;
 use super::people::Person;
+use super::returns::{self, swaps};
 use super::steps::is_later;
-use super::{Floor, coins, json_answer, receipts, statics};
+use super::{Floor, json_answer, receipts};
+use counter::{APPROVES, drawer};
 
 /// The method whose permission allows working at the till.
-const SELLS: &str = "CounterService/Sell";
+pub(super) const SELLS: &str = "CounterService/Sell";
 
 /// Everything that a page's script starts with.
 #[derive(Default, Serialize)]
-struct Terms {
+pub(super) struct Terms {
     site: String,
     currency: String,
     digits: u32,
@@ -73,7 +79,7 @@ struct Terms {
 
 impl Terms {
     /// `currency` is `None` at a site without a counter, for an order whose amounts are unknown.
-    async fn new(
+    pub(super) async fn new(
         floor: &Floor,
         person: &Person,
         headers: &HeaderMap,
@@ -114,7 +120,11 @@ impl Terms {
         })
     }
 
-    fn page(&self, floor: &Floor, person: &Person, without_script: &Html) -> Response {
+    pub(super) fn of_return(self, returnable: returns::Returnable) -> Self {
+        Self { returnable: Some(returnable), ..self }
+    }
+
+    pub(super) fn page(&self, floor: &Floor, person: &Person, without_script: &Html) -> Response {
         let keep = self.returnable.is_none();
         let (title, script) =
             if keep { (person.texts.sell, "./till.js") } else { (person.texts.take_back, "./till-return.js") };
@@ -129,7 +139,7 @@ impl Terms {
 }
 
 /// Answers a script with an object, or with a refusal in words. A node that is merely busy counts as out of reach, so the till sells on.
-fn reply(person: &Person, result: Result<Value, Reject>) -> Response {
+pub(super) fn reply(person: &Person, result: Result<Value, Reject>) -> Response {
     match result {
         Ok(mut value) => {
             value["ok"] = true.into();

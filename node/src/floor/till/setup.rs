@@ -14,12 +14,13 @@ use stockmesh_proto::desk::v1::{CardReader, ListCardReadersRequest};
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{NodeId, Reason, Reject};
 
+use super::counter;
 use crate::floor::desk::{SLOW, ask};
-use crate::floor::page::{Head, page, redirect, refused};
+use crate::floor::frame::page::{Head, page, redirect, refused};
 use crate::floor::people::{Person, path};
 use crate::floor::receipts::{MANAGES, till_name};
 use crate::floor::steps::Form;
-use crate::floor::{Floor, counter, drawer, query};
+use crate::floor::{Floor, drawer, query};
 
 pub(in crate::floor) const TABLES: &str = "
 CREATE TABLE IF NOT EXISTS till (drawer TEXT PRIMARY KEY, reader TEXT NOT NULL, label TEXT NOT NULL) STRICT;

@@ -33,7 +33,7 @@ fn word(kind: TenderKind) -> String {
 }
 
 /// Tenders as scripts know them.
-pub(super) fn to_json(parts: &[TenderPart]) -> Value {
+pub(in crate::floor) fn to_json(parts: &[TenderPart]) -> Value {
     parts.iter().map(|part| json!({ "kind": word(part.kind()), "minor": part.amount_minor, "by_reader": !part.reference.is_empty() })).collect()
 }
 
@@ -120,7 +120,7 @@ pub(in crate::floor) async fn check_cards(
 }
 
 /// Whether the drawer that a number begins with is open. Cash that belongs to no drawer is counted elsewhere.
-pub(super) async fn takes_cash(floor: &Floor, person: &Person, number: &str) -> Result<bool, Reject> {
+pub(in crate::floor) async fn takes_cash(floor: &Floor, person: &Person, number: &str) -> Result<bool, Reject> {
     let name = number.split('.').next().unwrap_or_default();
     if !floor.drawers(&person.node).iter().any(|drawer| drawer == name) {
         return Ok(true);

@@ -7,9 +7,10 @@ use maud::{Html, html};
 use stockmesh_types::{DAY_MS, Reject};
 
 use super::{LEADS, batch_rows, trolley_address};
+use crate::floor::frame::visit::{Link, Visit};
+use crate::floor::held;
 use crate::floor::lists::links;
 use crate::floor::pace::{self, IDLE_MS, Rate, Units};
-use crate::floor::stock::{Link, Visit, held};
 use crate::floor::texts::filled;
 use crate::floor::waiting::{Stage, Waiting, look};
 use crate::warehouse::refills;
@@ -160,7 +161,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
         Some(_) => w.on_time,
     };
     let counts =
-        [("/refill", w.refill, refills), ("/held", t.inbound.held, held::count(&visit.floor, &visit.person).await)];
+        [("/refill", w.refill, refills), ("/held", t.held.held, held::count(&visit.floor, &visit.person).await)];
     let stuck = stuck(&visit, &waiting, &rates, counts);
     let batches = batch_rows(t, &waiting, visit.person.name());
     let main = html! {

@@ -6,7 +6,7 @@ use stockmesh_pdf::labels::{self, Kind, Label, PAPERS};
 use stockmesh_types::{Reason, Reject};
 
 use super::LEADS;
-use crate::floor::stock::{Visit, fields};
+use crate::floor::frame::visit::{Visit, fields};
 use crate::floor::texts::filled;
 use crate::warehouse::equipment::{self, tote_name};
 

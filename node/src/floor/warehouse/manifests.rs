@@ -14,10 +14,10 @@ use stockmesh_service::status::reject_of;
 use stockmesh_types::{Reason, Reject};
 
 use crate::floor::Floor;
-use crate::floor::page::{Head, page, redirect, refused};
+use crate::floor::frame::page::{Head, page, redirect, refused};
+use crate::floor::frame::visit::Visit;
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
-use crate::floor::stock::Visit;
 use crate::floor::texts::filled;
 
 /// A carrier may take long over a thousand parcels.
@@ -25,7 +25,7 @@ const DEADLINE: Duration = Duration::from_secs(40);
 
 async fn fetch(floor: &Floor, person: &Person, close: bool, file_of: u64) -> Result<FetchManifestsResponse, Reject> {
     floor.judged(person, "FulfillmentService/CreateLabel")?;
-    let unreached = || Reject::new(Reason::CarrierSilent, person.texts.outbound.needs_link);
+    let unreached = || Reject::new(Reason::CarrierSilent, person.texts.transfers.needs_link);
     let desk = floor.api.sites().desk().ok_or_else(unreached)?.clone();
     let desk = if close { desk.with_deadline(DEADLINE) } else { desk };
     let since_time_ms = floor.clock(&person.node).midnight_ms(now_ms());

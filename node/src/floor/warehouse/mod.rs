@@ -5,6 +5,8 @@
 mod board;
 mod equipment;
 mod manifests;
+pub(super) mod steps;
+pub(super) mod texts;
 mod trolleys;
 
 use std::sync::Arc;
@@ -12,7 +14,7 @@ use std::sync::Arc;
 use axum::Router;
 
 use super::Floor;
-use super::stock::shows;
+use super::frame::visit::shows;
 pub(super) use trolleys::{batch_rows, trolley_address};
 
 /// Leads need the right to this method.

@@ -6,10 +6,10 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{Reason, Reject};
 
 use super::LEADS;
+use crate::floor::frame::page::{huge, redirect};
+use crate::floor::frame::visit::{Link, Visit, fields};
 use crate::floor::jobs::line_of;
 use crate::floor::lists::{links, nothing};
-use crate::floor::page::{huge, redirect};
-use crate::floor::stock::{Link, Visit, fields};
 use crate::floor::texts::{Texts, filled};
 use crate::floor::waiting::Waiting;
 use crate::warehouse::batches::{Load, loads};
@@ -74,7 +74,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
                 input id="orders" name="orders" inputmode="numeric" autocomplete="off" placeholder=(w.as_many_as_fit);
             } @else if !picker.is_empty() {
                 p { (w.take_over_how) }
-                button { (t.outbound.team_take_over) }
+                button { (t.picking.team_take_over) }
             }
         }
         @if let Some(load) = load.as_ref().filter(|_| !picker.is_empty() && visit.may(LEADS)) {
