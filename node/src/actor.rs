@@ -16,12 +16,13 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{FeedId, Incarnation, OrderId, Principal, PrincipalKind, Reject};
 use tokio::sync::oneshot;
 
-use crate::engine::handhelds::Step;
+use crate::engine::handhelds::{Step, Writes};
 use crate::tail::FeedTail;
-use crate::warehouse::Writes;
 pub use crate::writer::{By, View};
 use crate::writer::{Question, RecoveryStep, RefusedChange, Reply, WriterHandle, going_down, overloaded};
 
+/// Most lines of one request.
+pub(crate) const MAX_LINES: usize = 200;
 /// Capacity of the actor's mailbox.
 const MAILBOX: usize = 1_024;
 

@@ -1,5 +1,7 @@
 //! Settings of a node process: a TOML file, which flags override.
 
+pub mod floor;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -49,7 +51,7 @@ pub struct Config {
     pub start_fenced: bool,
     /// Pages for people with handhelds. None: none are served.
     #[serde(default)]
-    pub floor: Option<crate::floor::settings::FloorSettings>,
+    pub floor: Option<floor::FloorSettings>,
     /// The company's identity provider. People who call through a desk need a token that the provider signed. None: the desk is trusted.
     #[serde(default)]
     pub identity_provider: Option<stockmesh_service::access::provider::ProviderSettings>,

@@ -15,7 +15,7 @@ use stockmesh_service::link::LinkState;
 use stockmesh_types::NodeId;
 
 use crate::actor::NodeHandle;
-use crate::grpc::PeerLinks;
+use crate::links::PeerLinks;
 use crate::writer::RecoveryStep;
 
 /// Polling interval while the node is given up as lost.

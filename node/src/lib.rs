@@ -11,8 +11,13 @@
 //!
 //! Must not be here: decisions about stock or rights; the core makes them.
 //!
-//! Reading order: [`config`], [`store`], [`engine`], [`writer`], [`actor`], [`tail`], [`links`], [`recovery`],
-//! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`copies`], [`decisions`], [`pick_list`], [`warehouse`], [`grpc`], [`floor`], [`serve`], [`cli`].
+//! The rooms, in reading order. Each imports only from those before it:
+//!
+//! 1. What owns the stock: [`store`], [`engine`], [`tail`], [`writer`], [`warehouse`], [`actor`], [`backup`], [`links`], [`reporting`], [`recovery`].
+//! 2. [`paper`] and [`config`].
+//! 3. [`copies`] of the desk's data, and [`gift_cards`].
+//! 4. [`grpc`], then its callers in the process: [`decisions`] and the [`floor`].
+//! 5. [`serve`] and [`cli`].
 
 pub mod actor;
 pub mod backup;

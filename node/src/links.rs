@@ -7,28 +7,44 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use prost::Message;
 use stockmesh_node_core::Key;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
-use stockmesh_service::link::{FeedSink, FeedSource, LinkError};
+use stockmesh_service::link::{FeedSink, FeedSource, LinkError, LinkState};
 use stockmesh_types::{FeedId, NodeId, Reason, Reject};
 use tokio::sync::watch;
 
 use crate::actor::NodeHandle;
-use crate::copies::recipients::Recipients;
 use crate::engine::decode_entry;
 use crate::tail::{FeedTail, Found};
 use crate::writer::{StoreGone, WriterHandle};
+
+/// The state of a link, by peer.
+#[derive(Clone, Debug)]
+pub struct PeerLinks {
+    /// `coordinator/1`, `finance/main`.
+    pub peer: String,
+    /// Our feed to it.
+    pub push: Arc<LinkState>,
+    /// The peer's feed to this node, if any.
+    pub pull: Option<Arc<LinkState>>,
+}
+
+/// Has the words of a node's sealed entries.
+pub trait Unseal: std::fmt::Debug + Send + Sync {
+    /// Gives the entries of earlier releases their words back.
+    fn unseal(&self, node: NodeId, entries: Vec<FeedEntry>) -> BoxFuture<'_, Result<Vec<FeedEntry>, LinkError>>;
+}
 
 /// The node's feed, for links that push it.
 #[derive(Debug)]
 pub struct NodeFeed {
     tail: Arc<FeedTail>,
     store: WriterHandle,
-    /// Has the words of the node's sealed entries.
-    notes: Option<(NodeId, Recipients)>,
+    notes: Option<(NodeId, Box<dyn Unseal>)>,
 }
 
 impl NodeFeed {
@@ -38,10 +54,10 @@ impl NodeFeed {
         Self { tail: Arc::clone(node.tail()), store, notes: None }
     }
 
-    /// Sends the entries of earlier releases [as they were typed](Recipients::as_typed).
+    /// Sends the entries of earlier releases as they were typed.
     #[must_use]
-    pub fn with_notes(self, node: &NodeId, notes: Option<Recipients>) -> Self {
-        Self { notes: notes.map(|notes| (node.clone(), notes)), ..self }
+    pub fn with_notes(self, node: &NodeId, notes: Option<impl Unseal + 'static>) -> Self {
+        Self { notes: notes.map(|notes| (node.clone(), Box::new(notes) as Box<dyn Unseal>)), ..self }
     }
 
     async fn hash_of(&self, seq: u64) -> Result<Option<Vec<u8>>, LinkError> {
@@ -86,7 +102,7 @@ impl FeedSource for NodeFeed {
             return Err(Reject::new(Reason::FeedGap, message).into());
         }
         let Some((node, notes)) = &self.notes else { return Ok(entries) };
-        notes.as_typed(node.clone(), entries).await.map_err(|error| LinkError::Fault(error.to_string()))
+        notes.unseal(node.clone(), entries).await
     }
 
     async fn acknowledged(&self, peer: &str, cursor: Head) -> Result<(), LinkError> {

@@ -182,3 +182,57 @@ fn the_desks_kit_depends_on_nothing_but_libraries() {
         "the kit depends on {ours:?}, but must know no capability: let capabilities supply it through a method of `Capability`."
     );
 }
+
+/// The modules of `node/src`, from the bottom.
+const NODE_ROOMS: [&[&str]; 5] = [
+    // What owns the stock.
+    &["store", "engine", "tail", "writer", "warehouse", "actor", "backup", "links", "reporting", "recovery"],
+    &["ended_epoch", "calendar", "feed_pages", "pick_list", "paper", "config"],
+    &["copies", "gift_cards", "carrier"],
+    &["grpc", "decisions", "floor"],
+    &["serve", "cli"],
+];
+
+/// The names that follow `prefix` in a source, alone or in braces. Comments don't count.
+fn named_after(prefix: &str, source: &str) -> Vec<String> {
+    let code: String = source.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let first_word = |text: &str| -> String {
+        text.trim_start().chars().take_while(|letter| letter.is_alphanumeric() || *letter == '_').collect()
+    };
+    let mut names = Vec::new();
+    for rest in code.split(prefix).skip(1) {
+        match rest.strip_prefix('{').and_then(|group| group.split(';').next()) {
+            Some(group) => names.extend(group.split(',').map(first_word)),
+            None => names.push(first_word(rest)),
+        }
+    }
+    names
+}
+
+#[test]
+fn imports_are_read_alone_and_in_groups_but_not_in_comments() {
+    let source = "//! [`crate::cli`]\nuse crate::{\n    floor::Floor, grpc};\nconst A: u8 = crate::store::A;";
+    assert_eq!(named_after("crate::", source), ["floor", "grpc", "store"]);
+}
+
+#[test]
+fn no_import_in_the_node_runs_upwards() {
+    let rooms = NODE_ROOMS.concat();
+    let level = |name: &str| rooms.iter().position(|room| *room == name);
+    let mut upwards = Vec::new();
+    for path in rust_files() {
+        let Some(module) = path.strip_prefix("node/src/").and_then(|file| file.strip_suffix(".rs")) else { continue };
+        if ["lib", "main"].contains(&module) {
+            continue;
+        }
+        let (room, within) = module.split_once('/').unwrap_or((module, "mod"));
+        let own = level(room).unwrap_or_else(|| panic!("{path}: give {room} its place in NODE_ROOMS"));
+        let source = read(&path);
+        let mut names = named_after("crate::", &source);
+        if within == "mod" {
+            names.extend(named_after("super::", &source));
+        }
+        upwards.extend(names.iter().filter(|name| level(name) > Some(own)).map(|name| format!("{path}: {name}")));
+    }
+    assert!(upwards.is_empty(), "move what is needed down, or let the upper room pass it in: {upwards:#?}");
+}

@@ -21,7 +21,6 @@ pub mod folder;
 pub mod restore;
 pub mod rewrite;
 pub mod take;
-pub mod tap;
 
 use crate::store::StoreError;
 

@@ -9,9 +9,9 @@ use stockmesh_proto::entry::Head as Position;
 
 use super::BackupError;
 use super::file::{Encoder, FRAME_BYTES, Head};
-use super::tap::Tapping;
 use crate::store::Store;
 use crate::tail::FeedTail;
+use crate::writer::tap::Tapping;
 use crate::writer::{StoreGone, WriterHandle};
 
 /// How long the last group may take to become durable.
@@ -77,7 +77,7 @@ pub fn take(
 
 fn add_groups(encoder: &mut Encoder, tapping: &Tapping) -> Result<Vec<u8>, BackupError> {
     let mut bytes = Vec::new();
-    for batch in tapping.drain()? {
+    for batch in tapping.drain().map_err(BackupError::TooSlow)? {
         for (key, value) in &batch {
             bytes.extend(encoder.add(key, value.as_deref()).unwrap_or_default());
         }

@@ -15,7 +15,9 @@ use stockmesh_node_core::{Answer, Archive, Context, Key};
 use stockmesh_types::{AllocationId, LogTime, Quantity, Reason, Reject};
 
 use super::Engine;
-use crate::warehouse::Writes;
+
+/// Records of equipment and batches to write, by name; `None` deletes one.
+pub type Writes = Vec<(String, Option<Vec<u8>>)>;
 
 /// Most handhelds whose step numbers are kept.
 const MOST_HANDHELDS: usize = 1_000;

@@ -407,3 +407,26 @@ pub(crate) fn decode_cursor(value: &[u8]) -> Option<Head> {
     let (seq, hash) = value.split_first_chunk::<8>()?;
     Some(Head { seq: u64::from_be_bytes(*seq), hash: ChainHash::from_bytes(hash)? })
 }
+
+/// Entries of a feed in the store.
+pub(crate) fn read_feed(
+    store: &dyn Store,
+    epoch: u64,
+    after: u64,
+    upto: u64,
+    max_bytes: usize,
+) -> Result<Vec<FeedEntry>, StoreError> {
+    let from = Key::FeedEntry { epoch, seq: after.saturating_add(1) }.encode();
+    let to = Key::FeedEntry { epoch, seq: upto.saturating_add(1) }.encode();
+    let (mut entries, mut bytes) = (Vec::new(), 0);
+    store.scan(&from, &to, &mut |_, value| {
+        let Some(entry) = decode_entry(value) else {
+            // A gap shows to the link, which refuses to go on; the start-up check names the entry.
+            return false;
+        };
+        bytes += value.len();
+        entries.push(entry);
+        bytes < max_bytes
+    })?;
+    Ok(entries)
+}

@@ -16,9 +16,8 @@ use stockmesh_node_core::{Allocation, Cell, Change, Document, DocumentKind, Key}
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_types::{AllocationId, ChainHash, LogTime, OrderId, StockKey};
 
-use super::Engine;
+use super::{Engine, read_feed};
 use crate::store::{Store, StoreError};
-use crate::writer::read_feed;
 
 /// Entries that are removed in one step.
 pub const TRIM_STEP: u64 = 1_000;

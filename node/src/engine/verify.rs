@@ -15,9 +15,8 @@ use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_types::{AllocationId, ChainHash, FeedId, chain_hash};
 
 use super::retention::{CheckpointBase, CheckpointValue};
-use super::{Engine, decode_entry};
+use super::{Engine, decode_entry, read_feed};
 use crate::store::{Store, StoreError};
-use crate::writer::read_feed;
 
 /// Limit of reported findings.
 const MAX_FINDINGS: usize = 100;

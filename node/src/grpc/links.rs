@@ -3,8 +3,8 @@
 use stockmesh_proto::node::v1::LinkStatus;
 use stockmesh_service::link::LinkSnapshot;
 
-use super::PeerLinks;
 use crate::copies::recipients::Recipients;
+use crate::links::PeerLinks;
 
 /// Name of the desk among the peers of a node.
 pub(super) const DESK: &str = "desk";

@@ -5,6 +5,7 @@
 //! Must not know: stock. Requests become commands in [`parse`], answers come from the actor.
 
 mod asking;
+mod baskets;
 mod bundles;
 pub(crate) mod controls;
 mod counter_returns;
@@ -47,7 +48,6 @@ use stockmesh_proto::node::v1::recovery_service_server::RecoveryServiceServer;
 use stockmesh_proto::node::v1::stock_service_server::StockServiceServer;
 use stockmesh_proto::node::v1::*;
 use stockmesh_service::access::{RefundLimits, Site};
-use stockmesh_service::link::LinkState;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::reasons::ReturnReasons;
@@ -66,23 +66,13 @@ use crate::copies::recipients::Recipients;
 use crate::copies::sites::Sites;
 use crate::engine::handhelds::Step;
 use crate::gift_cards::GiftCards;
+use crate::links::PeerLinks;
 use crate::recovery::Recovery;
 use crate::writer::{View, WriterHandle};
 use links::{desk_status, link_status};
 
 /// Longest encoded request: its record must fit into one value of the store.
 const MAX_REQUEST_BYTES: usize = 48 * 1024;
-
-/// The state of a link, by peer.
-#[derive(Clone, Debug)]
-pub struct PeerLinks {
-    /// `coordinator/1`, `finance/main`.
-    pub peer: String,
-    /// Our feed to it.
-    pub push: Arc<LinkState>,
-    /// The peer's feed to this node, if any.
-    pub pull: Option<Arc<LinkState>>,
-}
 
 /// A node of this process.
 #[derive(Clone, Debug)]

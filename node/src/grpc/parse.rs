@@ -11,8 +11,8 @@ use stockmesh_proto::node::v1::*;
 use stockmesh_types::quantity::{change, positive};
 use stockmesh_types::{Grade, ItemId, Money, NodeId, OrderId, Quantity, Reason, Reject, RequestId, StockKey};
 
-/// Lines of one request.
-pub(crate) const MAX_LINES: usize = 200;
+use crate::actor::MAX_LINES;
+
 /// Longest free text.
 const MAX_TEXT: usize = 64;
 

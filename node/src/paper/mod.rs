@@ -6,6 +6,7 @@
 
 mod canvas;
 mod labels;
+pub mod printers;
 pub mod roll;
 mod sheet_pdf;
 mod slip;

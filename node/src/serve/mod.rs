@@ -31,19 +31,17 @@ use crate::actor::{self, NodeHandle};
 use crate::backup::changes::{logged, open_log};
 use crate::backup::folder::Folder;
 use crate::backup::rewrite::enlarge_segments;
-use crate::calendar;
 use crate::config::{Config, NodeSettings};
 use crate::copies::recipients::Recipients;
-use crate::ended_epoch;
 use crate::engine::{Opened, RecoveryReason, open};
 use crate::floor::{self, Floor};
-use crate::grpc::{self, Hosted, Links, NodeApi, PeerLinks, StorePlace};
-use crate::links::NodeFeed;
+use crate::grpc::{self, Hosted, Links, NodeApi, StorePlace};
+use crate::links::{NodeFeed, PeerLinks};
 use crate::recovery::{self, Recovery};
-use crate::reporting;
 use crate::store::space;
 use crate::store::{Mark, MarkerFile, SledStore, Store, StoreError};
 use crate::writer::{self, OnFault, Parts, WriterHandle};
+use crate::{calendar, ended_epoch, reporting};
 use tasks::Tasks;
 
 /// The first epoch of a store. Later epochs begin with a recovery, and are recorded in the store.

@@ -12,7 +12,8 @@ use stockmesh_types::{AllocationId, OrderId, Quantity, StockKey};
 
 use super::choice::{self, Candidate, Kind};
 use super::equipment::{Bulk, tote_name};
-use super::{Writes, refills};
+use super::refills;
+use crate::engine::handhelds::Writes;
 use crate::engine::handhelds::refused_steps;
 use crate::writer::View;
 

@@ -6,7 +6,8 @@ use stockmesh_node_core::site::Label;
 use stockmesh_proto::node::v1::{Equipment, SetEquipmentRequest, ShippingBox, Trolley};
 use stockmesh_types::{ItemId, Quantity, Reason, Reject};
 
-use super::{Writes, batches, record};
+use super::{batches, record};
+use crate::engine::handhelds::Writes;
 use crate::writer::View;
 
 const RECORD: &str = "equipment";

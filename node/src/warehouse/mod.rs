@@ -19,9 +19,6 @@ pub mod refills;
 use prost::Message;
 use stockmesh_node_core::{Archive, Key};
 
-/// Records to write, by name; `None` deletes one.
-pub type Writes = Vec<(String, Option<Vec<u8>>)>;
-
 fn record<T: Message + Default>(archive: &dyn Archive, name: &str) -> Option<T> {
     T::decode(archive.get(&Key::Warehouse(name.to_owned()).encode())?.as_slice()).ok()
 }

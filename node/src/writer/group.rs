@@ -14,9 +14,8 @@ use stockmesh_types::{FeedId, LogTime, Principal, Reason, Reject};
 use tokio::sync::oneshot;
 
 use super::Life;
-use crate::engine::handhelds::{RefusedStep, Step};
+use crate::engine::handhelds::{RefusedStep, Step, Writes};
 use crate::engine::{Beginning, Engine, RecoveryReason};
-use crate::warehouse::Writes;
 
 /// A node as a read sees it at its turn.
 pub struct View<'a> {

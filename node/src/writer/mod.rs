@@ -15,6 +15,7 @@
 mod group;
 mod inbox;
 mod sync;
+pub mod tap;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,11 +34,11 @@ pub use inbox::Inbox;
 use inbox::Next;
 use sync::{Room, Syncer, Written};
 
-use crate::backup::tap::{Tap, Tapping};
-use crate::engine::{Engine, Opened, RecoveryReason, decode_entry};
+use crate::engine::{Engine, Opened, RecoveryReason, read_feed};
 use crate::store::space::Gauge;
 use crate::store::{MarkerFile, Store, StoreError};
 use crate::tail::FeedTail;
+use tap::{Tap, Tapping};
 
 /// Bytes of writes in one group, about.
 const GROUP_BYTES: usize = 4 * 1024 * 1024;
@@ -343,28 +344,4 @@ impl Writer {
         let _ = self.to_sync.send(written);
         Ok(())
     }
-}
-
-/// Entries of a feed in the store.
-pub(crate) fn read_feed(
-    store: &dyn Store,
-    epoch: u64,
-    after: u64,
-    upto: u64,
-    max_bytes: usize,
-) -> Result<Vec<FeedEntry>, StoreError> {
-    use stockmesh_node_core::Key;
-    let from = Key::FeedEntry { epoch, seq: after.saturating_add(1) }.encode();
-    let to = Key::FeedEntry { epoch, seq: upto.saturating_add(1) }.encode();
-    let (mut entries, mut bytes) = (Vec::new(), 0);
-    store.scan(&from, &to, &mut |_, value| {
-        let Some(entry) = decode_entry(value) else {
-            // A gap shows to the link, which refuses to go on; the start-up check names the entry.
-            return false;
-        };
-        bytes += value.len();
-        entries.push(entry);
-        bytes < max_bytes
-    })?;
-    Ok(entries)
 }

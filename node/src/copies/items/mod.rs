@@ -32,7 +32,7 @@ pub use skus::current_sku;
 
 use super::prices::DayPrices;
 use super::side_file::{self, FileError, SideFile};
-use crate::grpc::parse::MAX_LINES;
+use crate::actor::MAX_LINES;
 
 #[derive(Debug)]
 struct Shared {

@@ -13,8 +13,8 @@ use stockmesh_types::quantity::positive;
 use stockmesh_types::{OrderId, Reason, Reject};
 
 use super::CounterPrice;
+use crate::actor::MAX_LINES;
 use crate::copies::promotions::{Offer, OfferedLine};
-use crate::grpc::parse::MAX_LINES;
 
 const WHOLE_PPM: u32 = 1_000_000;
 const MAX_CODES: usize = 20;
@@ -165,7 +165,7 @@ impl Basket {
     }
 
     /// Prices a checked basket by an offer for its goods. `prices` has each line's taxes.
-    pub(super) fn priced(&self, offer: &Offer, prices: &[CounterPrice]) -> Result<PricedBasket, Reject> {
+    pub(crate) fn priced(&self, offer: &Offer, prices: &[CounterPrice]) -> Result<PricedBasket, Reject> {
         let lines = self.lines.iter().zip(&offer.lines).map(|(line, offered)| line.priced(offered));
         let mut lines = lines.collect::<Result<Vec<_>, _>>()?;
         // The odd minor unit must not depend on the order of scanning.

@@ -249,7 +249,7 @@ impl SitePrices {
     }
 
     /// Price of an item for a customer group, perhaps without taxes yet; `None` also for no group. `rates` gives the item's taxes at this counter.
-    fn of_group(
+    pub(crate) fn of_group(
         &self,
         item: &str,
         group: &str,

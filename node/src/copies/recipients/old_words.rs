@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use futures::future::BoxFuture;
 use prost::Message as _;
 use prost::encoding::decode_varint;
 use sha2::{Digest as _, Sha256};
@@ -17,6 +18,7 @@ use stockmesh_node_core::{Change, Document, Key};
 use stockmesh_proto::desk::v1::SiteNote;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
+use stockmesh_service::link::LinkError;
 use stockmesh_service::notes::PREFIX;
 use stockmesh_types::chain::{sealed, unsealed};
 use stockmesh_types::{ChainHash, FeedId, NodeId};
@@ -29,6 +31,7 @@ use crate::copies::decisions::OFFICE;
 use crate::copies::side_file::FileError;
 use crate::engine::handhelds::RefusedStep;
 use crate::engine::{CheckpointValue, decode_entry};
+use crate::links::Unseal;
 use crate::store::{Batch, SledStore, Store, StoreError};
 
 /// Shorter words occur in any answer by chance.
@@ -229,6 +232,12 @@ impl Recipients {
             Ok(entries)
         };
         self.with(restore).await
+    }
+}
+
+impl Unseal for Recipients {
+    fn unseal(&self, node: NodeId, entries: Vec<FeedEntry>) -> BoxFuture<'_, Result<Vec<FeedEntry>, LinkError>> {
+        Box::pin(async move { self.as_typed(node, entries).await.map_err(|error| LinkError::Fault(error.to_string())) })
     }
 }
 

@@ -13,9 +13,10 @@ use stockmesh_proto::node::v1::{
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{ItemId, Reject, StockKey};
 
+use crate::actor::MAX_LINES;
 use crate::floor::held::steps::check_unchanged;
 use crate::floor::steps::{Doing, Done};
-use crate::grpc::parse::{MAX_LINES, stock_key_of_token};
+use crate::grpc::parse::stock_key_of_token;
 use crate::writer::View;
 
 pub(in crate::floor) async fn request(doing: &Doing<'_>) -> Result<Done, Reject> {

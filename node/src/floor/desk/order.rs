@@ -17,6 +17,7 @@ use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, Reason, Reject};
 
 use super::{QUICK, SLOW, add_customer, ask, cashier, customers, form_page, hidden, if_silent};
+use crate::actor::MAX_LINES;
 use crate::copies::items::full_name;
 use crate::floor::Floor;
 use crate::floor::frame::page::{huge, redirect};
@@ -25,7 +26,6 @@ use crate::floor::receipts::SELLS;
 use crate::floor::returns::refunds;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
-use crate::grpc::parse::MAX_LINES;
 use crate::writer::View;
 
 #[derive(Default)]

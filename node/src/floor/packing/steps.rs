@@ -8,9 +8,9 @@ use stockmesh_types::{AllocationId, Reason, Reject};
 use super::parcels;
 use crate::floor::pace::Units;
 use crate::floor::picking::steps::allocation;
-use crate::floor::printers::Printer;
 use crate::floor::steps::{Doing, Done};
 use crate::floor::texts::filled;
+use crate::paper::printers::Printer;
 use crate::warehouse::batches::is_held;
 use crate::warehouse::equipment::{self, Bulk};
 

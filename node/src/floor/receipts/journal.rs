@@ -17,12 +17,13 @@ use super::entry::{Entry, Kind, charge, parse_number};
 use crate::copies::items::{SiteItems, full_name};
 use crate::copies::personal_key::PersonalKey;
 use crate::copies::side_file::{self, SideFile};
+use crate::engine::read_feed;
 use crate::feed_pages;
 use crate::floor::Floor;
 use crate::floor::returns::refunds;
 use crate::floor::till::attempts;
 use crate::floor::till::setup::{self, Setup};
-use crate::writer::{View, read_feed};
+use crate::writer::View;
 
 const KIND: side_file::Kind = side_file::Kind {
     tables: "

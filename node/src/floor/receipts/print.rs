@@ -22,10 +22,10 @@ use crate::engine::opened_ms;
 use crate::floor::Floor;
 use crate::floor::frame::page::{Head, page, refused};
 use crate::floor::people::Person;
-use crate::floor::printers::ReceiptPrinter;
 use crate::floor::returns::refunds;
 use crate::floor::steps::Form;
 use crate::floor::till::counter;
+use crate::paper::printers::ReceiptPrinter;
 use crate::paper::roll::{DRAWER_KICK, Row, to_escpos, to_html, to_pdf};
 use crate::writer::View;
 

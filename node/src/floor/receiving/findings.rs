@@ -9,10 +9,11 @@ use stockmesh_types::gtin::spellings;
 use stockmesh_types::{Reason, Reject, quantity};
 
 use super::office::set_barcode;
+use crate::actor::MAX_LINES;
 use crate::copies::items::Finding;
 use crate::floor::steps::{Doing, Done};
 use crate::grpc::Hosted;
-use crate::grpc::parse::{MAX_LINES, stock_key_of_token};
+use crate::grpc::parse::stock_key_of_token;
 
 /// Open findings of a site: the desk is asked about each one every few seconds.
 const MAX_FINDINGS: usize = 200;

@@ -16,7 +16,7 @@ use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject, StockK
 
 use super::counter::{APPROVES, agreed};
 use super::{SELLS, catalog, reply, tenders};
-use crate::actor::By;
+use crate::actor::{By, MAX_LINES};
 use crate::copies::prices::{Agreed, Basket, BasketLine, Manual, PricedBasket, PricedLine};
 use crate::floor::Floor;
 use crate::floor::frame::bundle::CodeEntry;
@@ -25,7 +25,6 @@ use crate::floor::people::Person;
 use crate::floor::returns::swaps;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
-use crate::grpc::parse::MAX_LINES;
 use crate::writer::View;
 
 const WHOLE_PPM: u32 = 1_000_000;

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use stockmesh_types::{Reason, Reject};
 
-use crate::floor::settings::TerminalKind;
+use crate::config::floor::TerminalKind;
 
 /// Payments that a terminal remembers.
 const REMEMBERED: usize = 1_000;

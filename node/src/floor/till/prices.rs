@@ -14,10 +14,10 @@ use stockmesh_sheets::fields::PRICES;
 use stockmesh_tables::{Choices, Fault, Faults, Opened, Schema, Table};
 use stockmesh_types::{BusinessDate, Currency, ItemId, NodeId, Reason, Reject};
 
+use crate::config::floor::CounterSettings;
 use crate::copies::items::taxed_prices;
 use crate::copies::prices::{Basket, CounterPrice, DayPrices, PricedBasket, SitePrices};
 use crate::floor::Floor;
-use crate::floor::settings::CounterSettings;
 
 /// Fields of a price list that a counter's table can't obey.
 const TERMS: [&str; 6] = ["currency", "channel", "from", "until", "from_quantity", "tax_included"];

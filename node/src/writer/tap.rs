@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use stockmesh_types::{Reason, Reject};
 
-use super::BackupError;
 use crate::store::Batch;
 
 /// Most bytes of writes that are queued for a backup.
@@ -79,12 +78,12 @@ impl Tapping {
     /// Returns the groups recorded since the last call.
     ///
     /// # Errors
-    /// [`BackupError::TooSlow`].
-    pub fn drain(&self) -> Result<Vec<Batch>, BackupError> {
+    /// The backup fell behind by this many bytes.
+    pub fn drain(&self) -> Result<Vec<Batch>, usize> {
         let mut open = self.0.open();
         let Some(open) = open.as_mut() else { return Ok(Vec::new()) };
         if open.bytes > MAX_BYTES {
-            return Err(BackupError::TooSlow(open.bytes));
+            return Err(open.bytes);
         }
         open.bytes = 0;
         Ok(std::mem::take(&mut open.batches))
@@ -124,7 +123,7 @@ mod tests {
         for _ in 0..3 {
             tap.note(batch(4, MAX_BYTES / 2));
         }
-        assert!(matches!(tapping.drain(), Err(BackupError::TooSlow(_))));
+        assert!(tapping.drain().unwrap_err() > MAX_BYTES);
         drop(tapping);
         tap.note(batch(5, 1));
         assert_eq!(tap.begin().unwrap().drain().unwrap(), []);

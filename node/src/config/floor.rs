@@ -9,7 +9,7 @@ use stockmesh_node_core::documents::drawer::drawer_name;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_types::{Currency, Reason, Reject};
 
-use super::printers::Printer;
+use crate::paper::printers::Printer;
 
 /// The table `[floor]` of the config file.
 #[derive(Clone, Debug, Deserialize)]
