@@ -11,18 +11,21 @@
 //!
 //! Must not be here: decisions about stock or rights; the core makes them.
 //!
-//! Reading order: [`config`], [`store`], [`engine`], [`writer`], [`actor`], [`tail`], [`links`], [`recovery`],
-//! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`recipients`], [`badges`], [`decisions`], [`prices`], [`items`], [`polling`],
-//! [`business_settings`], [`side_file`], [`pick_list`], [`warehouse`], [`grpc`], [`floor`], [`serve`], [`cli`].
+//! The rooms, in reading order. Each imports only from those before it:
+//!
+//! 1. What owns the stock: [`store`], [`engine`], [`tail`], [`writer`], [`warehouse`], [`actor`], [`backup`], [`links`], [`reporting`], [`recovery`].
+//! 2. [`paper`] and [`config`].
+//! 3. [`copies`] of the desk's data, and [`gift_cards`].
+//! 4. [`grpc`], then its callers in the process: [`decisions`] and the [`floor`].
+//! 5. [`serve`] and [`cli`].
 
 pub mod actor;
 pub mod backup;
-pub mod badges;
-pub mod business_settings;
 pub mod calendar;
 pub mod carrier;
 pub mod cli;
 pub mod config;
+pub mod copies;
 pub mod decisions;
 pub mod ended_epoch;
 pub mod engine;
@@ -30,20 +33,12 @@ pub mod feed_pages;
 pub mod floor;
 pub mod gift_cards;
 pub mod grpc;
-pub mod items;
 pub mod links;
 pub mod paper;
-mod personal_key;
 pub mod pick_list;
-pub mod polling;
-pub mod prices;
-mod promotions;
-pub mod recipients;
 pub mod recovery;
 pub mod reporting;
 pub mod serve;
-pub mod side_file;
-pub mod sites;
 pub mod store;
 pub mod tail;
 pub mod warehouse;

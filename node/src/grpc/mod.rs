@@ -5,6 +5,7 @@
 //! Must not know: stock. Requests become commands in [`parse`], answers come from the actor.
 
 mod asking;
+mod baskets;
 mod bundles;
 pub(crate) mod controls;
 mod counter_returns;
@@ -47,7 +48,6 @@ use stockmesh_proto::node::v1::recovery_service_server::RecoveryServiceServer;
 use stockmesh_proto::node::v1::stock_service_server::StockServiceServer;
 use stockmesh_proto::node::v1::*;
 use stockmesh_service::access::{RefundLimits, Site};
-use stockmesh_service::link::LinkState;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::reasons::ReturnReasons;
@@ -60,29 +60,19 @@ use tonic::{Extensions, Request, Response, Status};
 use self::controls::Controls;
 use crate::actor::{By, NodeHandle};
 use crate::backup::folder::bytes_of;
-use crate::business_settings::GroupSettings;
+use crate::copies::business_settings::GroupSettings;
+use crate::copies::prices::SitePrices;
+use crate::copies::recipients::Recipients;
+use crate::copies::sites::Sites;
 use crate::engine::handhelds::Step;
 use crate::gift_cards::GiftCards;
-use crate::prices::SitePrices;
-use crate::recipients::Recipients;
+use crate::links::PeerLinks;
 use crate::recovery::Recovery;
-use crate::sites::Sites;
 use crate::writer::{View, WriterHandle};
 use links::{desk_status, link_status};
 
 /// Longest encoded request: its record must fit into one value of the store.
 const MAX_REQUEST_BYTES: usize = 48 * 1024;
-
-/// The state of a link, by peer.
-#[derive(Clone, Debug)]
-pub struct PeerLinks {
-    /// `coordinator/1`, `finance/main`.
-    pub peer: String,
-    /// Our feed to it.
-    pub push: Arc<LinkState>,
-    /// The peer's feed to this node, if any.
-    pub pull: Option<Arc<LinkState>>,
-}
 
 /// A node of this process.
 #[derive(Clone, Debug)]
@@ -98,11 +88,11 @@ pub struct Hosted {
     /// Names and addresses of its orders, where it has a desk.
     pub recipients: Option<Recipients>,
     /// Badges of its people; none without a desk.
-    pub badges: crate::badges::Badges,
+    pub badges: crate::copies::badges::Badges,
     /// Prices of its counter; none without a desk.
     pub prices: SitePrices,
     /// Its copy of the item master; empty without a desk.
-    pub items: crate::items::SiteItems,
+    pub items: crate::copies::items::SiteItems,
 }
 
 /// Links of a node, which start when it is opened.

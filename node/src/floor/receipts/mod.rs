@@ -5,7 +5,7 @@
 //!                           └──────▶ report
 //! ```
 //!
-//! Each device numbers its receipts in a series of its own (`static/receipt.js`), so it needs no Wi-Fi for the next number.
+//! Each device numbers its receipts in a series of its own (`receipt.js`), so it needs no Wi-Fi for the next number.
 //!
 //! Must not know: how sales are priced or booked.
 
@@ -18,6 +18,7 @@ mod print;
 mod report;
 #[cfg(test)]
 mod tests;
+pub(super) mod texts;
 
 use std::sync::Arc;
 
@@ -32,8 +33,8 @@ use tokio::sync::watch;
 
 use super::Floor;
 use super::people::Person;
+use crate::copies::polling::poll;
 use crate::paper::roll::Row;
-use crate::polling::poll;
 use crate::writer::View;
 use entry::{Entry, Kind, parse_number};
 use journal::select;
