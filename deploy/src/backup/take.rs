@@ -211,7 +211,7 @@ mod tests {
             fs::write(data.path().join(name), "no database").unwrap();
         }
         let kind = side_file::Kind { tables: "CREATE TABLE mail (id TEXT);", format: 1, contents: "", durable: false };
-        let _in_use = side_file::open::<anyhow::Error>(&data.path().join("york.receipts"), &kind).unwrap();
+        let _in_use = side_file::opened(&data.path().join("york.receipts"), &kind).unwrap();
         copy_side_files("node-york", data.path(), to.path()).unwrap();
         assert_eq!(names(to.path()).unwrap(), ["york.quick-keys", "york.receipts"]);
     }

@@ -59,7 +59,11 @@ fn prepared(connection: Connection, kind: &Kind) -> rusqlite::Result<Connection>
     if found == "ok" { Ok(connection) } else { Err(rusqlite::Error::InvalidQuery) }
 }
 
-fn opened(path: &Path, kind: &Kind) -> Result<Connection, Cause> {
+/// Opens or creates a database.
+///
+/// # Errors
+/// SQLite or the disk failed.
+pub fn opened(path: &Path, kind: &Kind) -> Result<Connection, Cause> {
     // For the node's own user alone. SQLite gives the files beside it the same rights.
     let file = OpenOptions::new().create(true).append(true).mode(0o600).open(path)?;
     file.set_permissions(Permissions::from_mode(0o600))?;
