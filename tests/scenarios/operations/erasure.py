@@ -367,14 +367,14 @@ class Scene:
         expect(all(words in file for words in (ERIN["phone"], ABOUT_ERIN, "is ill", "till-1.9-0001")), f"the download lacks a part: {file}")
 
     def hold_at_the_coordinator(self) -> None:
-        """The note enters the Raft log, and the feeds to finance and the desk."""
+        """The note enters the Raft log, and the feeds to finance and the desk, which reach their files with the scrub at the latest."""
         self.order("E-3", ERIN, "Ask first")
         hold = json.dumps({"order_id": "E-3", "reason": "fraud", "note": "Erin Zabriskie disowns it"})
         self.shop.service("coordinator-1", "call", "OrderHoldService/HoldOrder", "--json", hold)
 
         def lacking() -> list[str]:
             found = self.places("zabriskie disowns")
-            return [place for place in ("outbox/finance", "outbox/desk", "books.sqlite", "desk.sqlite") if not any(place in one for one in found)]
+            return [place for place in (".raftlog", "books.sqlite", "desk.sqlite") if not any(place in one for one in found)]
 
         eventually("the hold's note", lacking)
         self.cancel("E-3")
