@@ -12,6 +12,7 @@ pub(crate) mod failover;
 pub mod grpc;
 pub mod guests;
 mod moves;
+pub(crate) mod order_notes;
 pub mod pages;
 pub mod records;
 mod search;

@@ -12,8 +12,8 @@ use kit::store::{Connection, StoreError, params, scrub_wal, to_json};
 use stockmesh_types::{Reject, mention};
 
 use self::Form::{Changes, Message, Reference, Text};
+use super::order_notes;
 use super::traces::tell_sites;
-use crate::orders::list::notes;
 
 #[derive(Clone, Copy)]
 enum Form {
@@ -165,11 +165,11 @@ pub(super) async fn erase(desk: &Desk, hashes: Arc<BTreeSet<u64>>) -> Result<(),
     }
     // Notes on orders are encrypted, so they are no place.
     let (keys, for_writer) = (desk.keys.clone(), desk.keys.clone());
-    let found = desk.readers.read(move |connection| Ok(notes::mentioning(connection, &keys, &hashes)?)).await?;
+    let found = desk.readers.read(move |connection| Ok(order_notes::mentioning(connection, &keys, &hashes)?)).await?;
     if found.is_empty() {
         return Ok(());
     }
-    desk.writer.run(move |connection| Ok(notes::redact(connection, &for_writer, &found)?)).await
+    desk.writer.run(move |connection| Ok(order_notes::redact(connection, &for_writer, &found)?)).await
 }
 
 #[cfg(test)]

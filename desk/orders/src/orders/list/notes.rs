@@ -1,37 +1,22 @@
 //! Notes on orders. Staff may write personal data, so each note is encrypted, and is deleted when the order's customer is erased.
 //!
 //! A note has a salt of its own, because the desk may know an order's customer only by reference. The trigger `order_note_erased` deletes it.
-//! A note on another order loses its words if they mention the erased person.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use desk_base::order_facts::{customer_of, unknown};
-use kit::keys::{KEY_BYTES, Keys, random};
+use kit::keys::Keys;
 use kit::store::lists::{self, ListError};
-use kit::store::{Connection, Row, Stop, StoreError, audit, columns, damaged, params, scrub_wal};
+use kit::store::{Connection, Stop, audit, columns, params};
 use stockmesh_desk_core::order_list::note_text;
 use stockmesh_office_proto::v1::{AddOrderNoteRequest, OrderNote};
 use stockmesh_proto::convert::principal_text;
-use stockmesh_service::notes::ERASED;
-use stockmesh_types::{OrderId, Principal, Reason, Reject, RequestId, mention};
+use stockmesh_types::{OrderId, Principal, Reason, Reject, RequestId};
+
+use crate::customers::order_notes::{read, seal};
 
 /// Notes of one order. They are listed without paging.
 const MAX_NOTES: i64 = 200;
-/// Label of the ciphertext.
-const ABOUT: &str = "order note";
-
-fn read(row: &Row<'_>, keys: &Keys) -> Result<OrderNote, StoreError> {
-    let text = keys.open_sealed(&row.get::<Vec<u8>>("salt")?, ABOUT, &row.get::<Vec<u8>>("sealed")?);
-    let text = text.and_then(|text| String::from_utf8(text).ok()).unwrap_or_default();
-    Ok(OrderNote { note_id: row.get("note_id")?, text, author: row.get("author")?, time_ms: row.get("time_ms")? })
-}
-
-/// A new salt, and the text encrypted with it.
-fn seal(keys: &Keys, text: &str) -> Result<([u8; KEY_BYTES], Vec<u8>), StoreError> {
-    let salt = random::<KEY_BYTES>().map_err(|error| damaged(&error.to_string()))?;
-    Ok((salt, keys.seal(&salt, ABOUT, text.as_bytes()).map_err(|error| damaged(&error.to_string()))?))
-}
 
 /// The customer of an order; refuses an unknown order.
 fn customer(connection: &Connection, order_id: &str) -> Result<String, Stop> {
@@ -93,31 +78,6 @@ pub(crate) fn of_order(connection: &Connection, keys: &Keys, order_id: &str) -> 
     customer(connection, order_id)?;
     let sql = "SELECT * FROM order_note WHERE order_id = ?1 ORDER BY time_ms DESC, note_id DESC";
     Ok(connection.all_with(sql, params![order_id], |row| read(row, keys))?)
-}
-
-/// Ids of the notes that have one of the hashes of a [`mention`].
-pub(crate) fn mentioning(
-    connection: &Connection,
-    keys: &Keys,
-    hashes: &BTreeSet<u64>,
-) -> Result<Vec<String>, StoreError> {
-    let mut found = Vec::new();
-    connection.each("SELECT * FROM order_note", params![], |row| {
-        let OrderNote { note_id, text, .. } = read(row, keys)?;
-        found.extend(mention::is_in(&text, hashes).then_some(note_id));
-        Ok(())
-    })?;
-    Ok(found)
-}
-
-/// Erases the words of some notes. Their authors and times stay.
-pub(crate) fn redact(connection: &Connection, keys: &Keys, note_ids: &[String]) -> Result<(), StoreError> {
-    for note_id in note_ids {
-        let (salt, sealed) = seal(keys, ERASED)?;
-        connection.update("order_note", &["note_id"], columns! { note_id, salt, sealed })?;
-    }
-    scrub_wal();
-    Ok(())
 }
 
 /// Deletes the notes that a restored backup brought back. The trigger misses them if the backup has an earlier erasure of their customer.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::CAPABILITIES;
+use crate::customers::order_notes;
 use kit::Capabilities;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, Store, lists, params, take_entries};
@@ -374,7 +375,7 @@ fn only_a_note_that_mentions_an_erased_person_loses_its_words() {
         notes::add(connection, &keys, &dana, &request, time_ms).unwrap();
     }
     let hashes = ["Erin Smith", "+44 1632 960871"].into_iter().flat_map(stockmesh_types::mention::hashes).collect();
-    notes::redact(connection, &keys, &notes::mentioning(connection, &keys, &hashes).unwrap()).unwrap();
+    order_notes::redact(connection, &keys, &order_notes::mentioning(connection, &keys, &hashes).unwrap()).unwrap();
     let left: Vec<String> =
         notes::of_order(connection, &keys, "B").unwrap().into_iter().map(|note| note.text).collect();
     assert_eq!(left, ["[erased]", "[erased]", "Erin rang"]);
