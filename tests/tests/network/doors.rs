@@ -15,8 +15,7 @@ use stockmesh_service::access::{Access, Reach, methods};
 use stockmesh_service::certs::DevCa;
 use stockmesh_service::status::reason_of;
 use stockmesh_service::{Dialer, Security};
-use stockmesh_sim::network::ServiceKind;
-use stockmesh_sim::network::config::DESK_PROCESS;
+use stockmesh_sim::network::{DESK, ServiceKind};
 use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
 use tonic::Status;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -97,7 +96,9 @@ async fn services_introduce_themselves_and_let_in_only_whom_they_know() {
     assert_eq!(reason_of(&refused).as_deref(), Some("NOT_ALLOWED"), "{refused:?}");
 
     // A desk looks orders up for the people who ask there.
-    let desk = Security::load(&ca.files_of(DESK_PROCESS), false).unwrap();
+    let principal = Principal { kind: PrincipalKind::Desk, id: DESK.to_owned() };
+    let issued = ca.issue_with_roles("desk", &[principal], &[], &[], 1).unwrap();
+    let desk = Security::load(&issued.files, false).unwrap();
     let mut orders = OrderServiceClient::new(Dialer::new(desk).channel(address).unwrap());
     let refused = orders.get_order(GetOrderRequest { order_id: "NO-SUCH-ORDER".into() }).await.unwrap_err();
     assert_eq!(reason_of(&refused).as_deref(), Some("UNKNOWN_ORDER"), "{refused:?}");
