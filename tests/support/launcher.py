@@ -29,7 +29,7 @@ def run(command: list[str], environment: Mapping[str, str], succeeds: bool | Non
     return done.stdout if succeeds else done.stdout + done.stderr
 
 
-@dataclass
+@dataclass(eq=False)
 class Shop:
     program: Path
     folder: Path
