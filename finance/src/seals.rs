@@ -19,7 +19,7 @@ fn parts(body: &[u8]) -> Option<(&[u8], &[u8])> {
     Some((unsealed(body)?, &body.last_chunk::<64>()?[..32]))
 }
 
-/// What is signed. The entry's hash binds the content to its place in its feed.
+/// The signed head. The entry's hash binds the content to its place in its feed.
 fn head_of(content: &[u8], entry_hash: &[u8]) -> Option<LedgerHead> {
     let hash = ChainHash::from_bytes(digest(&SHA256, &[entry_hash, content].concat()).as_ref())?;
     Some(LedgerHead { number: 0, hash })

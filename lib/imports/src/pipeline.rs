@@ -54,11 +54,11 @@ pub trait Importer {
     type Row;
     /// One call of the service.
     type Request;
-    /// What the report counts, in the plural.
+    /// The report's unit, in the plural.
     const UNIT: &'static str;
     /// Most requests of a step that are under way.
     const IN_FLIGHT: usize = 16;
-    /// What books the rest after a failure.
+    /// The way to book the rest after a failure.
     const RESUME: &'static str = "the same command";
 
     /// Compares the good rows with what exists, and has the service validate them. Changes nothing. Returns the plan and the refused rows. A
@@ -77,7 +77,7 @@ pub trait Importer {
     }
 }
 
-/// What an import would do.
+/// The changes that an import would make.
 pub struct Plan<R> {
     /// Requests, each with the units that it creates or updates. A step begins when the one before it has ended.
     pub steps: Vec<Vec<(usize, R)>>,

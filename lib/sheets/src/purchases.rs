@@ -11,7 +11,7 @@ use crate::fields::PURCHASE_ORDERS;
 use crate::stock::cost_minor;
 use crate::{Options, Sheet};
 
-/// What the rows of one order must agree on, for messages.
+/// The fields that the rows of one order must agree on, for messages.
 pub const HEADER: &str = "supplier, site, day or currency";
 
 /// The values of a row.

@@ -1,4 +1,4 @@
-//! What every job's page shares: its frame, the static files, and what a handheld needs without Wi-Fi.
+//! Shared parts of every job's page: its frame, the static files, and a handheld's needs without Wi-Fi.
 //!
 //! Scripts lie beside their jobs, but are served from one folder (`statics`). So they import each other as `./name.js`.
 
