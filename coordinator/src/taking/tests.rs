@@ -51,7 +51,11 @@ impl Replica {
         if commit > replica.index {
             let entries =
                 raft::Storage::entries(&replica.opened.log, replica.index + 1, commit + 1, None, all).unwrap();
-            entries.into_iter().for_each(|entry| replica.apply(entry.index, entry.data.to_vec()));
+            for entry in entries {
+                // A driver also logs changes of members, which are not for the state.
+                let is_command = entry.get_entry_type() == raft::eraftpb::EntryType::EntryNormal;
+                replica.apply(entry.index, if is_command { entry.data.to_vec() } else { Vec::new() });
+            }
         }
         replica
     }
