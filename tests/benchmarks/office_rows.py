@@ -140,15 +140,12 @@ def customers(db: Database, business: Business) -> None:
                 {business.now_ms} - ({business.customers} - numbers.n) * {DAYS * DAY_MS} / {business.customers} AS time_ms
             FROM numbers CROSS JOIN model ON model.n = numbers.n % {len(business.models)};
         CREATE TEMP TABLE model_word AS SELECT word, reference FROM customer_word;
-        CREATE TEMP TABLE model_part AS SELECT word, key AS reference FROM search_word JOIN search_record ON id = record
-            WHERE search_word.kind = 'person';
         INSERT INTO customer (reference, salt, details, created_ms, changed_ms)
             SELECT copy, salt, details, time_ms, time_ms FROM person CROSS JOIN customer USING (reference);
         INSERT INTO search_record (id, kind, key, words)
-            SELECT person.rowid + {FIRST_ORDER}, 'person', copy, words FROM person CROSS JOIN search_record ON kind = 'person' AND key = reference;
+            SELECT person.rowid + {FIRST_ORDER}, 'person', copy, '' FROM person;
         CREATE INDEX temp.person_by_model ON person (reference, copy);
         INSERT INTO customer_word SELECT word, copy FROM model_word CROSS JOIN person USING (reference);
-        INSERT INTO search_word SELECT 'person', word, person.rowid + {FIRST_ORDER} FROM model_part CROSS JOIN person USING (reference);
     """)
 
 

@@ -21,15 +21,13 @@ VALUES = {
     "customer": "CASE WHEN $ LIKE 'c-%' THEN 'c-' || {hex} || substr($, 11) ELSE replace($, 'W-', prefix) END",
     "token": "'pi_' || substr({token}, 1, 24)",
     "hash": "{hash}",
-    # First names and mail domains stay common.
+    # Words that many records share stay common.
     "word": "CASE WHEN uses > 2 THEN $ ELSE substr({hash}, 1, 16) END",
-    "search": "CASE WHEN uses > 2 THEN $ WHEN kind = 'order' THEN age || $ ELSE " + " || ".join(["{letter}"] * 7) + " END",
+    "search": "CASE WHEN uses > 2 THEN $ ELSE age || $ END",
 }
 SCATTERED = "(age * 2000 + place) * 2654435761 % 4294967296"
-SQLITE = {"hex": f"printf('%08x', {SCATTERED})", "token": "lower(hex(randomblob(12)))", "hash": "randomblob(32)",
-          "letter": "char(48 + (random() & 63))"}
-POSTGRES = {"hex": f"lpad(to_hex({SCATTERED}), 8, '0')", "token": "md5(random()::text)", "hash": "sha256(float8send(random()))",
-            "letter": "chr(48 + floor(random() * 64)::int)"}
+SQLITE = {"hex": f"printf('%08x', {SCATTERED})", "token": "lower(hex(randomblob(12)))", "hash": "randomblob(32)"}
+POSTGRES = {"hex": f"lpad(to_hex({SCATTERED}), 8, '0')", "token": "md5(random()::text)", "hash": "sha256(float8send(random()))"}
 # The columns that differ in a copy, besides `order_id`.
 TABLES = {
     "action": "number:row time_ms:time subject:order",
@@ -62,7 +60,7 @@ ROWS = {
     "action": "subject LIKE 'W-%'",
     "fact": "length(body) < 2000",
     "search_record": "kind IN ('order', 'person')",
-    "search_word": "kind IN ('order', 'person')",
+    "search_word": "kind = 'order'",
     "stock_movement": "kind = 'shipped'",
 }
 # SQLite fills a table faster in the order of its key.

@@ -72,7 +72,8 @@ fn phone(text: &str) -> Option<Word> {
     (digits.len() >= MIN_PHONE_DIGITS).then(|| Word::Phone(digits[from..].to_owned()))
 }
 
-fn names(text: &str) -> impl Iterator<Item = Word> {
+/// The words of a name.
+pub fn names(text: &str) -> impl Iterator<Item = Word> {
     let lower = text.to_lowercase();
     let words: Vec<_> = lower
         .split(|letter: char| !letter.is_alphanumeric())

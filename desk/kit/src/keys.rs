@@ -5,11 +5,14 @@
 //! Must not know: the encrypted data.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 use stockmesh_service::secret_file;
+
+use crate::store::search::Memory;
 
 /// Bytes of the key, and of salts.
 pub const KEY_BYTES: usize = 32;
@@ -83,6 +86,8 @@ pub struct Keys {
     words: hmac::Key,
     badges: [u8; KEY_BYTES],
     secrets: hmac::Key,
+    /// Search words of personal data, which like the keys must never reach the store.
+    pub(crate) search_memory: Arc<Memory>,
 }
 
 impl Keys {
@@ -106,7 +111,13 @@ impl Keys {
         let of = |what: &[u8]| hmac::Key::new(hmac::HMAC_SHA256, hmac::sign(&first, what).as_ref());
         let mut badges = [0; KEY_BYTES];
         badges.copy_from_slice(hmac::sign(&first, b"badges").as_ref());
-        Self { people: of(b"people"), words: of(b"words"), badges, secrets: of(b"secrets") }
+        Self {
+            people: of(b"people"),
+            words: of(b"words"),
+            badges,
+            secrets: of(b"secrets"),
+            search_memory: Arc::default(),
+        }
     }
 
     fn person(&self, salt: &[u8]) -> Option<LessSafeKey> {

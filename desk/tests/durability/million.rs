@@ -66,6 +66,7 @@ fn fill(machine: &Machine, orders: u64) {
         for n in first..orders.min(first + BATCH) {
             put(&transaction, &keys, &customer(n), &details(n), 1).unwrap();
         }
+        while kit::store::search::index_pending(&transaction).unwrap() {}
         transaction.commit().unwrap();
     }
 }

@@ -121,7 +121,7 @@ pub fn note_guest(
     if has_other_name(&known.details, &own) {
         // The customer's address must not pass for the guest's, on pages or invoices.
         own.address.clone_from(&given.address);
-        super::search::add_guest(connection, keys, order_id, &own)?;
+        super::search::GUESTS.add(connection, order_id)?;
     }
     if differs { set_guest(connection, keys, order_id, &known.reference, &own) } else { Ok(()) }
 }

@@ -104,13 +104,10 @@ pub fn changes(connection: &Connection, position: &str, limit: usize) -> Result<
 
 #[cfg(test)]
 mod tests {
-    use kit::Capability;
-
-    use super::super::Customers;
     use super::*;
 
     fn file() -> Connection {
-        Connection::in_memory(Customers.migrations())
+        super::super::in_memory()
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Customers: the only place for names, addresses, e-mail and phone numbers.
 //!
-//! Details are encrypted with a per-person key, derived from a salt. Search words are kept as keyed hashes. Erasing a customer deletes the salt and
-//! the words. It also adds the customer's reference to a list (`erased`), so that the customer is erased again after a restore.
+//! Details are encrypted with a per-person key, derived from a salt. E-mail and phone are found by keyed hashes. Erasing a customer deletes the salt and
+//! the hashes. It also adds the customer's reference to a list (`erased`), so that the customer is erased again after a restore.
 //! Must not know: orders, except the reference by which they name a customer, and whether they still need an address (`addresses`).
 
 pub(crate) mod addresses;
@@ -66,7 +66,7 @@ CREATE TABLE customer_alias (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX customer_alias_of ON customer_alias (reference);
 
--- Keyed hashes of e-mail address, phone number and words of the name.
+-- Keyed hashes of e-mail address and phone number.
 CREATE TABLE customer_word (
     word BLOB NOT NULL,
     reference TEXT NOT NULL,           -- a customer's or an alias
@@ -94,6 +94,7 @@ CREATE INDEX customer_by_group ON customer (customer_group);
     moves::MIGRATION,
     "ALTER TABLE recipient ADD COLUMN guest BLOB; -- encrypted as `details`: who ordered; null: the customer as stored",
     site_notes::MIGRATION,
+    search::MIGRATION,
 ];
 
 impl Capability for Customers {
@@ -140,6 +141,7 @@ impl Capability for Customers {
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
         let mut tasks = vec![search::INDEX.backfill(desk, search::index_batch), traces::task(desk)];
+        tasks.extend([search::INDEX, search::GUESTS].map(|index| index.task(desk)));
         tasks.extend(kit::store::lists::mirror(desk, erased::ACTION, desk.config.erased()));
         if !desk.config.coordinator.is_empty() {
             tasks.extend(coordinator_notes::tasks(desk));

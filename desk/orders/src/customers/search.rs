@@ -1,14 +1,13 @@
 //! Finds customers by parts of their name, e-mail address or phone number.
 //!
-//! The index holds keyed hashes that match too often, so each candidate is decrypted and checked. Whoever has the file without the key sees how
-//! many words a customer has, their lengths up to eight letters, and which customers share a word's first three to eight letters. Counting these, or
-//! knowing one customer, lets them guess common names, mail providers and area codes. Erasing or merging a customer removes the hashes.
+//! The index is in memory and matches too often, so each candidate is decrypted and checked.
 
 use kit::keys::Keys;
-use kit::store::search::{Index, Query, Words};
+use kit::store::search::{PersonalIndex, Query, Words};
 use kit::store::{Connection, StoreError, params};
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Hit, MAX_HITS, Search};
+use stockmesh_desk_core::customers::{Word, names};
 use stockmesh_office_proto::v1::Guest;
 use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_types::Reject;
@@ -16,10 +15,27 @@ use stockmesh_types::Reject;
 use super::guests;
 use super::tables::{self, CustomerRow};
 
+pub(super) const MIGRATION: &str = "
+ALTER TABLE customer ADD COLUMN merged_names BLOB; -- encrypted as `details`: names of merged customers, one a line
+
+-- Hashes of words show who shares them. The backfill deletes those of names from customer_word: only the key tells them from the others.
+DELETE FROM search_word WHERE kind IN ('person', 'guest');
+UPDATE search_record SET words = '' WHERE kind IN ('person', 'guest');
+UPDATE search_pending SET words = '' WHERE kind IN ('person', 'guest');
+DELETE FROM search_backfill WHERE kind = 'person';
+CREATE INDEX search_record_personal ON search_record (kind, id) WHERE words = '';
+
+-- Of customers who were merged before, only hashes are left. Those that several people share go.
+DELETE FROM customer_word WHERE reference IN (SELECT alias FROM customer_alias) AND word IN (
+    SELECT word FROM customer_alias JOIN customer_word ON customer_word.reference = customer_alias.alias
+    GROUP BY word HAVING count(DISTINCT customer_alias.reference) > 1
+);
+";
+
 /// Keys are main references.
-pub const INDEX: Index = Index::new("person");
+pub const INDEX: PersonalIndex = PersonalIndex::new("person", customer_words);
 /// Guests under another name. Keys are their orders.
-pub const GUESTS: Index = Index::new("guest");
+pub const GUESTS: PersonalIndex = PersonalIndex::new("guest", guest_words);
 
 const FIND: &str = "stockmesh.desk.v1.CustomerService/FindCustomers";
 const GROUP: &str = "Customers";
@@ -30,7 +46,7 @@ const BATCH: usize = 100;
 /// Endings of a phone number that are words: the national number of many countries, and the digits that callers are asked for.
 const PHONE_ENDINGS: [usize; 3] = [10, 6, 4];
 
-/// Cuts `.com` off an e-mail address. As a word it would match most customers, and tell a reader of the file one hash.
+/// Cuts `.com` off an e-mail address. As a word it would match most customers.
 fn without_top_domain(text: &str) -> &str {
     text.rsplit_once('.').map(|(start, _)| start).filter(|start| start.contains('@')).unwrap_or(text)
 }
@@ -45,27 +61,36 @@ fn words(details: &CustomerDetails) -> Words {
     PHONE_ENDINGS.iter().fold(words, |words, length| words.with(&phone[phone.len().saturating_sub(*length)..]))
 }
 
-pub fn index(
-    connection: &Connection,
-    keys: &Keys,
-    reference: &str,
-    details: &CustomerDetails,
-) -> Result<(), StoreError> {
-    INDEX.put(connection, reference, &words(details).hashed(keys))
+/// Leaves a damaged record out of the search. Its fault would stop the search for all others.
+fn readable<T>(key: &str, read: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
+    if let Err(StoreError::Damaged(cause)) = &read {
+        tracing::warn!(key, %cause, "a customer is left out of the search");
+        return Ok(None);
+    }
+    read
 }
 
-/// Like [`index`], for a new customer.
-pub fn add(connection: &Connection, keys: &Keys, reference: &str, details: &CustomerDetails) -> Result<(), StoreError> {
-    INDEX.add(connection, reference, &words(details).hashed(keys))
+fn customer_words(connection: &Connection, keys: &Keys, reference: &str) -> Result<Option<Words>, StoreError> {
+    let known = readable(reference, tables::with_names(connection, keys, reference))?;
+    Ok(known
+        .map(|(details, all)| names(&all).fold(words(&details), |words, name| words.with_exact(keys, &name.text()))))
 }
 
-pub fn add_guest(
-    connection: &Connection,
-    keys: &Keys,
-    order_id: &str,
-    guest: &CustomerDetails,
-) -> Result<(), StoreError> {
-    GUESTS.add(connection, order_id, &words(guest).hashed(keys))
+fn guest_words(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Option<Words>, StoreError> {
+    Ok(readable(order_id, tables::guest(connection, keys, order_id))?.as_ref().map(words))
+}
+
+/// The latest [`tables::MOST`] customers with all these words in their name, or in that of a customer who was merged into them.
+pub fn by_name(connection: &Connection, keys: &Keys, wanted: &[Word]) -> Result<Vec<String>, StoreError> {
+    let has_all = |name: &str| wanted.iter().all(|word| names(name).any(|own| own == *word));
+    let mut found = Vec::new();
+    INDEX.scan(connection, keys, &Query::exact(keys, wanted.iter().map(Word::text)), &mut |reference, _| {
+        if tables::with_names(connection, keys, &reference)?.is_some_and(|(_, all)| all.lines().any(has_all)) {
+            found.push(reference);
+        }
+        Ok(found.len() < tables::MOST)
+    })?;
+    Ok(found)
 }
 
 fn query_of(text: &str) -> Query {
@@ -78,23 +103,22 @@ pub fn find_guests(connection: &Connection, keys: &Keys, text: &str, limit: usiz
     let (query, mut found) = (query_of(text), Vec::new());
     let matches =
         |guest: &Guest| guest.details.as_ref().is_some_and(|details| query.matches(&words(details)).is_some());
-    GUESTS.scan(connection, &query.hashed(keys), &mut |order_id, _| {
+    GUESTS.scan(connection, keys, &query, &mut |order_id, _| {
         found.extend(guests::of_order(connection, keys, &order_id)?.filter(matches));
         Ok(found.len() < limit)
     })?;
     Ok(found)
 }
 
+/// Deletes the hashes of names that earlier releases stored, and adds the customers from before the index.
 pub fn index_batch(connection: &Connection, keys: &Keys, after: &str) -> Result<Option<String>, StoreError> {
     let sql = "SELECT reference FROM customer WHERE reference > ?1 ORDER BY reference LIMIT ?2";
     let mut references: Vec<String> = connection.all(sql, params![after, BATCH])?;
     for reference in &references {
-        match tables::get(connection, keys, reference) {
-            Ok(Some(known)) => index(connection, keys, &known.reference, &known.details)?,
-            Ok(None) => {}
-            // A fault here would stop the desk at every start.
-            Err(StoreError::Damaged(cause)) => tracing::warn!(reference, cause, "a customer is left out of the search"),
-            Err(fault) => return Err(fault),
+        let Some(known) = readable(reference, tables::get(connection, keys, reference))? else { continue };
+        tables::replace_words(connection, keys, reference, &known.details)?;
+        if !INDEX.has(connection, reference)? {
+            INDEX.add(connection, reference)?;
         }
     }
     Ok(references.pop())
@@ -123,7 +147,7 @@ pub fn by_parts(
         query.matches(&words(details)).is_some() && fits_email(&details.email.trim().to_lowercase())
     };
     let (mut found, mut checked) = (Vec::new(), 0);
-    INDEX.scan(connection, &query.hashed(keys), &mut |reference, _| {
+    INDEX.scan(connection, keys, &query, &mut |reference, _| {
         found.extend(tables::get(connection, keys, &reference)?.filter(|known| matches(&known.details)));
         checked += 1;
         Ok(found.len() < limit && checked < MAX_CHECKED)
@@ -180,7 +204,9 @@ fn hit(CustomerRow { reference, details, .. }: CustomerRow) -> Hit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::in_memory;
+    use kit::store::search::{self, index_pending};
+
+    use super::super::{MIGRATIONS, in_memory};
     use super::*;
 
     struct Shop {
@@ -203,8 +229,17 @@ mod tests {
             tables::put(&self.connection, &self.keys, reference, &details, 10).unwrap();
         }
 
+        /// Checks that a desk finds the same before and after its task has read the changes.
         fn found(&self, text: &str) -> Vec<String> {
-            find(&self.connection, &self.keys, text, 10).unwrap().into_iter().map(|known| known.reference).collect()
+            let found = || -> Vec<String> {
+                find(&self.connection, &self.keys, text, 10).unwrap().into_iter().map(|known| known.reference).collect()
+            };
+            let queued = found();
+            index_pending(&self.connection).unwrap();
+            let unread = found();
+            INDEX.catch_up(&self.connection, &self.keys).unwrap();
+            assert_eq!([&unread, &found()], [&queued; 2], "{text}");
+            queued
         }
 
         fn column(&self, sql: &str) -> Vec<String> {
@@ -219,6 +254,7 @@ mod tests {
             ("muell", &["c-1"][..]),
             ("a müll", &["c-1"]),
             ("b müll", &[]),
+            ("mu", &[]),
             ("ann", &["c-2", "c-1"]),
             ("anna@exam", &["c-1"]),
             ("@example.org", &["c-2"]),
@@ -235,24 +271,55 @@ mod tests {
     }
 
     #[test]
-    fn the_index_has_no_plain_word_and_none_of_a_changed_merged_or_erased_customer() {
+    fn the_store_does_not_show_who_shares_a_word() {
         let shop = Shop::new();
-        let stored = shop.column("SELECT words FROM search_record").concat();
-        assert!(["muller", "smith", "example", "960145"].iter().all(|word| !stored.contains(word)), "{stored}");
-        shop.put("c-1", ["Anna Weber", "", ""]);
-        assert_eq!((shop.found("müll").len(), shop.found("web").len()), (0, 1));
+        shop.put("c-3", ["Anna Smith", "smith@example.com", "+44 1632 960146"]);
+        assert_eq!(shop.found("smith"), ["c-2", "c-3"]);
+        assert!(shop.column("SELECT word FROM search_word UNION SELECT words FROM search_record").concat().is_empty());
+        assert!(shop.column("SELECT min(reference) FROM customer_word GROUP BY word HAVING count(*) > 1").is_empty());
+    }
+
+    #[test]
+    fn the_search_follows_changes_merges_and_erasures() {
+        let shop = Shop::new();
+        assert_eq!(shop.found("smi"), ["c-2"]);
+        shop.put("c-2", ["Ann Weber", "", ""]);
+        assert_eq!((shop.found("web").len(), shop.found("smi").len()), (1, 0));
 
         tables::merge(&shop.connection, &shop.keys, "c-1", "c-2").unwrap();
-        assert_eq!(shop.column("SELECT key FROM search_record"), ["c-1"]);
-        assert_eq!(shop.found("smith"), ["c-1"], "whole words of a merged customer still lead to them");
+        assert_eq!(shop.found("ann weber"), ["c-1"], "whole words of a merged customer still lead to them");
+        assert!(shop.found("anna weber").is_empty());
         tables::erase(&shop.connection, "c-1", i64::MAX).unwrap();
-        assert!(shop.column("SELECT word FROM search_word UNION SELECT words FROM search_record").is_empty());
+        assert!(shop.column("SELECT key FROM search_record WHERE key LIKE 'c-%'").is_empty());
+        shop.put("c-3", ["Jo Weber", "", ""]);
+        assert_eq!(shop.found("weber"), ["c-3"]);
+    }
+
+    #[test]
+    fn an_upgrade_deletes_the_stored_hashes_of_words() {
+        let before = MIGRATIONS.iter().copied().take_while(|sql| *sql != MIGRATION);
+        let connection = Connection::in_memory(&Vec::from_iter([search::MIGRATION].into_iter().chain(before)));
+        let shop = Shop { connection, keys: Shop::new().keys };
+        shop.put("c-1", ["Ann Smith", "ann@example.com", ""]);
+        let stored = "DELETE FROM search_pending; INSERT INTO search_record VALUES (1, 'person', 'c-1', ' hash'); \
+                      INSERT INTO search_word VALUES ('person', 'hash', 1); \
+                      INSERT INTO customer_alias VALUES ('a-1', 'c-1'), ('a-2', 'c-2')";
+        shop.connection.execute_batch(stored).unwrap();
+        for (word, reference) in [("name smith", "c-1"), ("name jo", "a-1"), ("name jo", "a-2"), ("name li", "a-1")] {
+            let sql = "INSERT INTO customer_word (word, reference) VALUES (?1, ?2)";
+            shop.connection.execute(sql, params![shop.keys.word(word), reference]).unwrap();
+        }
+        shop.connection.execute_batch(MIGRATION).unwrap();
+        index_batch(&shop.connection, &shop.keys, "").unwrap();
+        assert!(shop.column("SELECT word FROM search_word UNION SELECT words FROM search_record").concat().is_empty());
+        assert_eq!(shop.column("SELECT reference FROM customer_word ORDER BY reference"), ["a-1", "c-1"]);
+        assert_eq!(["smi", "smith", "li", "ann@example.com"].map(|text| shop.found(text)), [["c-1"]; 4]);
     }
 
     #[test]
     fn customers_from_before_the_index_are_added_except_a_damaged_one() {
         let shop = Shop::new();
-        INDEX.clear(&shop.connection).unwrap();
+        shop.connection.execute("DELETE FROM search_pending", params![]).unwrap();
         assert!(shop.found("smi").is_empty());
         shop.connection
             .execute("UPDATE customer SET details = substr(details, 1, 1) WHERE reference = 'c-1'", params![])

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kit::keys::{KEY_BYTES, Keys, random};
 use kit::store::{Connection, Row, Stop, StoreError, columns, damaged, decode, params};
 use prost::Message;
-use stockmesh_desk_core::customers::{meant, with_one_code, words};
+use stockmesh_desk_core::customers::{Word, meant, with_one_code, words};
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
@@ -25,6 +25,7 @@ pub struct CustomerRow {
 
 /// Labels for kinds of ciphertext, so that one kind can't be mistaken for another.
 const DETAILS: &str = "details";
+const MERGED_NAMES: &str = "merged names";
 
 fn of_order(order_id: &str) -> String {
     format!("recipient {order_id}")
@@ -80,6 +81,22 @@ pub fn get(connection: &Connection, keys: &Keys, reference: &str) -> Result<Opti
     })
 }
 
+/// A customer's details, and their names, one a line: their own, and those of merged customers. `reference` must not be an alias.
+pub fn with_names(
+    connection: &Connection,
+    keys: &Keys,
+    reference: &str,
+) -> Result<Option<(CustomerDetails, String)>, StoreError> {
+    let sql = "SELECT salt, details, merged_names FROM customer WHERE reference = ?1";
+    connection.optional_with(sql, params![reference], |row| {
+        let salt: Vec<u8> = row.get("salt")?;
+        let details = opened(keys, &salt, DETAILS, &row.get::<Vec<u8>>("details")?)?;
+        let merged = row.get::<Option<Vec<u8>>>("merged_names")?.map(|text| opened(keys, &salt, MERGED_NAMES, &text));
+        let names = format!("{}\n{}", details.name, merged.transpose()?.unwrap_or_default().name);
+        Ok((details, names))
+    })
+}
+
 /// Replaces a customer's details; `reference` must not be an alias. The time serves as the version, so no two changes share a time.
 pub fn put(
     connection: &Connection,
@@ -92,14 +109,17 @@ pub fn put(
     connection.needs_one_writer()?;
     let Some(salt) = salt(connection, reference)? else {
         add(connection, keys, reference, details, now_ms)?;
-        return search::index(connection, keys, reference, details);
+        return search::INDEX.add(connection, reference);
     };
+    let has_same_words =
+        get(connection, keys, reference).ok().flatten().is_some_and(|CustomerRow { details: old, .. }| {
+            (&old.name, &old.email, &old.phone) == (&details.name, &details.email, &details.phone)
+        });
     let sql = "UPDATE customer SET details = ?2, \
                changed_ms = CASE WHEN ?3 > changed_ms THEN ?3 ELSE changed_ms + 1 END WHERE reference = ?1";
     connection.execute(sql, params![reference, sealed(keys, &salt, DETAILS, details)?, now_ms])?;
-    connection.execute("DELETE FROM customer_word WHERE reference = ?1", params![reference])?;
-    add_words(connection, keys, reference, details)?;
-    search::index(connection, keys, reference, details)
+    replace_words(connection, keys, reference, details)?;
+    if has_same_words { Ok(()) } else { search::INDEX.add(connection, reference) }
 }
 
 /// Adds a new customer, and records the order that brought them. `recipient`: somebody else who gets the order.
@@ -112,7 +132,7 @@ pub fn add_with_order(
     now_ms: i64,
 ) -> Result<(), StoreError> {
     let salt = add(connection, keys, named, details, now_ms)?;
-    search::add(connection, keys, named, details)?;
+    search::INDEX.add(connection, named)?;
     let details = recipient.map(|details| sealed(keys, &salt, &of_order(order_id), details)).transpose()?;
     connection.insert("recipient", columns! { order_id, named, reference: named, details, brought: true })
 }
@@ -133,6 +153,17 @@ fn add(
     Ok(salt)
 }
 
+pub fn replace_words(
+    connection: &Connection,
+    keys: &Keys,
+    reference: &str,
+    details: &CustomerDetails,
+) -> Result<(), StoreError> {
+    connection.execute("DELETE FROM customer_word WHERE reference = ?1", params![reference])?;
+    add_words(connection, keys, reference, details)
+}
+
+/// Stores hashes of the e-mail address and the phone number. Those of names could be counted, and so guessed.
 fn add_words(
     connection: &Connection,
     keys: &Keys,
@@ -140,7 +171,8 @@ fn add_words(
     details: &CustomerDetails,
 ) -> Result<(), StoreError> {
     let sql = "INSERT INTO customer_word (word, reference) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
-    words(details).iter().try_for_each(|word| connection.execute(sql, params![keys.word(&word.text()), reference]))
+    let mut unique = words(details).into_iter().filter(|word| !matches!(word, Word::Name(_)));
+    unique.try_for_each(|word| connection.execute(sql, params![keys.word(&word.text()), reference]))
 }
 
 /// The first [`MOST`] customers that have all these word hashes. Each word's cursor skips ahead to the reference that another has reached, so the
@@ -173,7 +205,11 @@ pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<Str
     let mut found = BTreeSet::from_iter(connection.optional::<String, _>(sql, params![query.trim()])?);
     for list in meant(query) {
         let words: Vec<_> = list.iter().map(|word| keys.word(&word.text())).collect();
+        // Names have hashes only from earlier releases: until the backfill, or of customers who were merged then.
         found.extend(with_words(connection, &words)?);
+        if matches!(list.first(), Some(Word::Name(_))) {
+            found.extend(search::by_name(connection, keys, &list)?);
+        }
     }
     Ok(found.into_iter().take(MOST).collect())
 }
@@ -235,6 +271,12 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
     connection.execute("UPDATE customer_alias SET reference = ?1 WHERE reference = ?2", params![reference, merged])?;
     connection.execute("INSERT INTO customer_alias (alias, reference) VALUES (?1, ?2)", params![merged, reference])?;
     // The whole words stay, and lead to `reference`.
+    let names_of = |of: &str| with_names(connection, keys, of).map(|known| known.unwrap_or_default().1);
+    let (own, theirs) = (names_of(reference)?, names_of(merged)?);
+    let name = own.lines().skip(1).chain(theirs.lines()).collect::<Vec<_>>().join("\n");
+    let merged_names = sealed(keys, &to, MERGED_NAMES, &CustomerDetails { name, ..CustomerDetails::default() })?;
+    connection.update("customer", &["reference"], columns! { reference, merged_names })?;
+    search::INDEX.add(connection, reference)?;
     search::INDEX.remove(connection, merged)?;
     connection.execute("DELETE FROM customer WHERE reference = ?1", params![merged])
 }
@@ -431,9 +473,11 @@ mod tests {
         for (customer, name) in [("a", "John Example"), ("b", "Ann Example"), ("z", "John Example"), ("z1", "John")] {
             put(&connection, &keys, customer, &details(name, ""), 10).unwrap();
         }
-        let others = "WITH RECURSIVE counted (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM counted WHERE n < 15000) \
-                      INSERT INTO customer_word SELECT word, 'c-' || n FROM counted, customer_word WHERE reference = 'z1'";
-        connection.execute(others, params![]).unwrap();
+        for n in 0..2 * MOST {
+            put(&connection, &keys, &format!("c-{n}"), &details("John", "john@example.com"), 10).unwrap();
+        }
+        kit::store::search::index_pending(&connection).unwrap();
+        search::INDEX.catch_up(&connection, &keys).unwrap();
         let found = |query| find(&connection, &keys, query).unwrap();
         assert_eq!([found("john example"), found("Example, John"), found("john john example")], [["a", "z"]; 3]);
         assert_eq!((found("example").len(), found("john").len(), found("ann john").len()), (3, MOST, 0));

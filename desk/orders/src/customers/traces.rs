@@ -190,6 +190,7 @@ pub(super) fn erase_again(connection: &Connection, with: (&Config, &Keys)) -> Re
         if let Some(order_id) = reference.strip_prefix(guests::LISTED) {
             let guest = guests::of_order(&transaction, with.1, order_id)?;
             if let Some(guest) = guest.filter(|guest| guest.details != Some(CustomerDetails::default())) {
+                search::INDEX.catch_up(&transaction, with.1)?;
                 guests::erase_from(&transaction, with, &guest.customer_id, &BTreeSet::from([guest.order_id]))?;
             }
         } else if transaction.exists(sql, params![reference, time_ms])? {
@@ -197,6 +198,8 @@ pub(super) fn erase_again(connection: &Connection, with: (&Config, &Keys)) -> Re
         }
     }
     for customers in back.chunks(TOGETHER) {
+        // Its task does not run yet, and each search for a namesake would decrypt all customers.
+        search::INDEX.catch_up(&transaction, with.1)?;
         of_customers(&transaction, with.1, customers)?;
     }
     Ok(transaction.commit()?)

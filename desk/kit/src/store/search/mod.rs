@@ -6,6 +6,7 @@
 
 mod backfill;
 mod pending;
+mod personal;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -15,6 +16,8 @@ use std::collections::BTreeSet;
 pub use backfill::IndexBatch;
 pub use pending::index_pending;
 pub(crate) use pending::{MIGRATION as PENDING_MIGRATION, task};
+pub(crate) use personal::Memory;
+pub use personal::{LoadWords, PersonalIndex};
 use words::Term;
 pub use words::{Match, Query, Words};
 
@@ -27,7 +30,7 @@ CREATE TABLE search_record (
     id INTEGER PRIMARY KEY,            -- higher for later records
     kind TEXT NOT NULL,
     key TEXT NOT NULL,
-    words TEXT NOT NULL,               -- each after a blank; of personal data only keyed hashes
+    words TEXT NOT NULL,               -- each after a blank; empty for personal data
     UNIQUE (kind, key)
 ) STRICT;
 

@@ -59,11 +59,12 @@ pub fn index_pending(connection: &Connection) -> Result<bool, StoreError> {
         connection.all("SELECT * FROM search_pending ORDER BY id LIMIT ?1", params![BATCH])?;
     let latest: BTreeMap<_, _> = queued.iter().map(|one| ((&one.kind, &one.key), one.id)).collect();
     let records: Vec<_> = queued.iter().filter(|one| latest[&(&one.kind, &one.key)] == one.id).collect();
+    // Before any row goes: a changed record must get a higher id, by which personal indexes notice it.
+    let last: i64 = connection.one("SELECT coalesce(max(id), 0) FROM search_record", params![])?;
     for (one, old) in records.iter().zip(connection.read_each(&records, |one| record(connection, &one.kind, &one.key))?)
     {
         old.map_or(Ok(()), |old| remove_record(connection, &one.kind, &old))?;
     }
-    let last: i64 = connection.one("SELECT coalesce(max(id), 0) FROM search_record", params![])?;
     let mut entries = Vec::new();
     for (id, PendingRecord { kind, key, words, .. }) in (last + 1..).zip(records) {
         connection.insert("search_record", columns! { id, kind, key, words })?;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::{decompose_canonical, is_combining_mark};
 
-use crate::keys::Keys;
+use crate::keys::{Keys, hex};
 
 /// Letters of a word that count.
 const MAX_LETTERS: usize = 32;
@@ -16,8 +16,6 @@ const MAX_LETTERS: usize = 32;
 const MAX_TERMS: usize = 12;
 /// A word that changes between letters and digits more often is a random code, whose parts nobody searches for.
 const MAX_PARTS: usize = 4;
-/// Letters that a hashed word tells apart. The first ones are hashed together, so that no hash stands for a single initial.
-const HASHED_LETTERS: std::ops::RangeInclusive<usize> = 3..=8;
 
 /// Letters that stripping accents does not settle, each with its short and its long spelling.
 const SPELLINGS: [(char, [&str; 2]); 14] = [
@@ -68,10 +66,11 @@ impl Words {
         self
     }
 
-    /// Replaces each word by a keyed hash, for personal data. See [`Query::hashed`].
+    /// Adds a text that only [`Query::exact`] finds. For a [`PersonalIndex`](super::PersonalIndex).
     #[must_use]
-    pub fn hashed(&self, keys: &Keys) -> Self {
-        Self(self.0.iter().map(|word| hash(keys, word)).collect())
+    pub fn with_exact(mut self, keys: &Keys, text: &str) -> Self {
+        self.0.insert(exact(keys, text));
+        self
     }
 
     /// The stored form, in which a blank precedes each word.
@@ -99,14 +98,10 @@ impl Query {
         Self(runs(text).iter().map(term).filter(|term| !term.is_empty()).take(MAX_TERMS).collect())
     }
 
-    /// The query for [`Words::hashed`]. It finds some records too many, so check each with [`Self::matches`]. A query without a term of three
-    /// letters finds only whole words.
+    /// Finds the records that have all these texts from [`Words::with_exact`].
     #[must_use]
-    pub fn hashed(&self, keys: &Keys) -> Self {
-        let is_long = |term: &Term| term.iter().all(|word| word.chars().count() >= *HASHED_LETTERS.start());
-        let has_long = self.0.iter().any(is_long);
-        let terms = self.0.iter().filter(|term| !has_long || is_long(term));
-        Self(terms.map(|term| term.iter().map(|word| hash(keys, word)).collect()).collect())
+    pub fn exact(keys: &Keys, texts: impl Iterator<Item = String>) -> Self {
+        Self(texts.map(|text| Term::from([exact(keys, &text)])).collect())
     }
 
     /// `None`: the record does not match.
@@ -190,17 +185,9 @@ fn normalised(run: &str, column: usize) -> String {
     word[zeros..].chars().take(MAX_LETTERS).collect()
 }
 
-/// Hashes a word so that the hash of its beginning begins its hash: three characters for the first three letters, and one for each further letter.
-fn hash(keys: &Keys, word: &str) -> String {
-    let (first, letters) = (*HASHED_LETTERS.start(), word.chars().count());
-    let mut hashed = String::new();
-    for length in HASHED_LETTERS.filter(|length| *length <= letters.max(first)) {
-        let start: String = word.chars().take(length).collect();
-        let bytes = keys.word(&format!("start {start}"));
-        let width = if length == first { first } else { 1 };
-        hashed.extend(bytes[..width].iter().map(|byte| char::from(b'0' + byte % 64)));
-    }
-    hashed
+/// A word that nobody can type. It is hashed, so that its first letters tell it from others.
+fn exact(keys: &Keys, text: &str) -> String {
+    format!("={}", hex(&keys.word(text)))
 }
 
 #[cfg(test)]
@@ -268,17 +255,5 @@ mod tests {
         let long = "x".repeat(200);
         assert_eq!(words(&long).joined().len(), 1 + MAX_LETTERS);
         assert_eq!(Query::new(&long).matches(&words(&long)), Some(Whole));
-    }
-
-    #[test]
-    fn hashed_words_match_by_three_letters_and_only_under_their_key() {
-        let dir = tempfile::tempdir().unwrap();
-        let [keys, other] = ["one", "other"].map(|name| Keys::open(&dir.path().join(name)).unwrap());
-        let stored = words("Li Müllerschön").hashed(&keys);
-        let found = |query| Query::new(query).hashed(&keys).matches(&stored).is_some();
-        assert_eq!(["mül", "muellersch", "l müll", "li"].map(found), [true; 4]);
-        assert_eq!(["mu", "schön"].map(found), [false; 2]);
-        assert_eq!(Query::new("müllerschön").hashed(&other).matches(&stored), None);
-        assert!(stored.0.iter().all(|word| HASHED_LETTERS.contains(&word.len())), "{stored:?}");
     }
 }
