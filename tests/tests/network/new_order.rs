@@ -1,5 +1,6 @@
 //! Tests order entry over HTTP: an order is placed as it was shown, once, and on hold until its money is safe.
 
+use serde_json::json;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
@@ -7,6 +8,7 @@ use stockmesh_proto::prices::order_total_minor;
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::TAX_RATES;
 
+use crate::checkout::{PLACE, Shop, order_of};
 use crate::customers::ask;
 use crate::signed_in::sign_in;
 use crate::world::{STORE_RESERVE, World, eventually};
@@ -151,4 +153,54 @@ async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
         let refused = post(&world, auditor, &path, &entries).await;
         assert!(refused.starts_with("HTTP/1.1 403"), "{path}: {refused}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
+    const PAGE: &str = "/prices/delivery";
+    let shop = Shop::open("").await;
+    let (world, sam) = (&shop.world, &shop.sam);
+    let is_held = async |id: &str| holds(world, id).await.contains(&HoldReason::Price);
+    post(world, &shop.mia, PAGE, "currency=GBP&price=4.95&free_from=50&do=save").await;
+
+    // Mugs cost 12.00.
+    for (id, more, total_minor, waits) in [
+        ("TEL-1001", "quantity=2", 2_895, false),
+        ("TEL-1002", "quantity=5", 6_000, false),
+        ("TEL-1003", "quantity=2&charge=0", 2_400, true),
+    ] {
+        let blank = ask(world, "GET /new-order?new=yes", sam, "").await;
+        let entries = mugs(&blank, &format!("{CALLER}&payment=prepaid&untaxed=yes")).replace("quantity=2", more);
+        let shown = post(world, sam, "/new-order", &entries).await;
+        let placed = place(world, sam, &entries, &shown).await;
+        assert!(placed.contains(&format!("id={id}&")), "{placed}");
+        assert_eq!(order_total_minor(&world.order(id).await.order.unwrap()), total_minor, "{id}");
+        assert_eq!(is_held(id).await, waits, "{id}");
+    }
+
+    // A shop's signature does not help a person, who gets none of their own.
+    let basket = json!({ "channel": "web", "currency_code": "GBP", "lines": [{ "item": MUG, "quantity": 1 }] });
+    let own = shop.ok(sam, "PriceService/QuotePrices", basket).await;
+    assert_eq!(own["price_signature"].as_str().unwrap_or_default(), "");
+    let quote = shop.quote(&[(MUG, 1)], json!({})).await;
+    for (id, method) in [("DESK", PLACE), ("DIRECT", "OrderService/PlaceOrder")] {
+        shop.ok(sam, method, order_of(id, &quote)).await;
+        assert_eq!(shop.hold_note(id).await, "delivery costs 0.00 GBP, listed 4.95 GBP");
+    }
+    shop.ok(&shop.key, PLACE, order_of("SHOP", &quote)).await;
+    assert!(!is_held("SHOP").await);
+
+    // Free delivery from a lower value takes two people, and then releases the orders that it covers.
+    post(world, &shop.mia, PAGE, "currency=GBP&price=4.95&free_from=20&do=save").await;
+    let link = format!("{PAGE}?currency=GBP&price=495&free_from=2000");
+    post(world, &shop.mia, &link, "do=approve").await;
+    let page = shop.sees(&shop.mia, PAGE, "Awaiting approval").await;
+    assert!(page.contains(r#"value="50.00""#), "{page}");
+    post(world, &sign_in(world, "max", "merchandiser").await, &link, "do=approve").await;
+    eventually("the order is released", || async {
+        let left = holds(world, "TEL-1003").await;
+        if left == [HoldReason::Payment] { Ok(()) } else { Err(format!("{left:?}")) }
+    })
+    .await;
+    assert!(is_held("DESK").await);
 }

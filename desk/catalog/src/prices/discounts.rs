@@ -222,6 +222,11 @@ impl Placed {
         pairs.into_iter().filter(|(at, _)| !quote.is_typed[*at]).map(|(_, line)| line.line).collect()
     }
 
+    /// The delivery charge of the quote that explains the order.
+    pub fn quoted_delivery(&self) -> Option<&LinePrice> {
+        self.quote.as_ref()?.answer.delivery.as_ref()
+    }
+
     fn insert(&self, connection: &Connection) -> Result<(), StoreError> {
         let Self { order, quote, .. } = self;
         let insert = |line: u32, item: &str, quantity: i64, price: Option<&LinePrice>, shares: &[PromotionShare]| {

@@ -20,10 +20,10 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{BusinessDate, ItemId, Reason, Reject};
+use stockmesh_types::{BusinessDate, ItemId, Reason, Reject, is_person};
 use tonic::Request;
 
-use super::{catalog, change, quote, rule, sites, tables, tax_rates, today};
+use super::{catalog, change, delivery, quote, rule, sites, tables, tax_rates, today};
 
 const PLACE: &str = "stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer";
 /// Kinds of the lists' page tokens.
@@ -173,11 +173,20 @@ impl PriceService for Handlers {
     }
 
     async fn quote_prices(&self, request: Request<QuotePricesRequest>) -> Reply<QuotePricesResponse> {
-        if !request.get_ref().order_id.is_empty() && !self.0.client(&request)?.may(PLACE) {
+        let (client, is_bound) = (self.0.client(&request)?, !request.get_ref().order_id.is_empty());
+        if is_bound && !client.may(PLACE) {
             let message = "only those who place orders may reserve offers for one";
             return Err(refused(Reject::new(Reason::NotAllowed, message).field("order_id")));
         }
-        reply(quote::quote(&self.0, request.into_inner()).await.map_err(refused)?)
+        let mut answer = quote::quote(&self.0, request.into_inner()).await.map_err(refused)?;
+        // A signature covers no charges, so it would take a person's order past the check of its delivery.
+        if !is_bound && is_person(client.credentials().caller.principal()) {
+            let is_stated = client.desk.readers.read(|connection| Ok(delivery::is_stated(connection)?));
+            if is_stated.await.map_err(refused)? {
+                answer.price_signature.clear();
+            }
+        }
+        reply(answer)
     }
 
     async fn get_price_key(&self, _: Request<GetPriceKeyRequest>) -> Reply<GetPriceKeyResponse> {

@@ -11,7 +11,7 @@ use kit::Desk;
 use kit::fleet::Lane;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::store::{Connection, StoreError, columns, params};
-use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
+use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict, placement};
 use stockmesh_desk_core::prices::quoted::{country_of, customer_of};
 use stockmesh_pricing::Scope;
 use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
@@ -24,9 +24,9 @@ use stockmesh_service::Cluster;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::{Backoff, DAY_MS, MAX_QUANTITY, Principal, Reject, RequestId};
+use stockmesh_types::{Backoff, DAY_MS, MAX_QUANTITY, Principal, Reject, RequestId, is_person};
 
-use super::{Settings, basket, bundles, day_of, discounts, quote, tables, tax_rates};
+use super::{Settings, basket, bundles, day_of, delivery, discounts, quote, tables, tax_rates};
 
 /// Delay after a verdict that did not reach the coordinator.
 const RETRY: Backoff = Backoff::constant(15_000);
@@ -169,7 +169,24 @@ pub async fn sign_added(
     }
 }
 
-/// Compares the lines that no quote explains with the list.
+/// The note on a delivery charge that a person set too low. The new goods of an exchange have no charge.
+fn low_delivery(
+    desk: &Desk,
+    connection: &Connection,
+    facts: &[stockmesh_desk_core::story::Told],
+    placed: Option<&discounts::Placed>,
+) -> Result<Option<String>, StoreError> {
+    let first = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_))));
+    let by = first.and_then(|told| told.body.principal.as_ref()).and_then(stockmesh_proto::convert::principal);
+    let Some((order, _)) = placement(facts).filter(|_| by.as_ref().is_some_and(is_person)) else { return Ok(None) };
+    let price = delivery::get(connection, &order.currency_code)?;
+    let note = delivery::difference(desk, price, order, placed.and_then(discounts::Placed::quoted_delivery));
+    // A table of the capability `exchanges`, which this one can't import.
+    let sql = "SELECT 1 FROM exchange WHERE new_order = ?1 AND step <> 'refused'";
+    Ok(if note.is_some() && connection.exists(sql, params![order.order_id])? { None } else { note })
+}
+
+/// Compares the lines that no quote explains with the list, and the delivery charge with its price.
 pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Verdict, StoreError> {
     let facts = order_facts::facts(connection, order_id)?;
     let Some(mut held) = HeldOrder::of(&facts) else {
@@ -178,9 +195,14 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
     // The coordinator counts the parts.
     let placed_lines = u32::try_from(held.lines.values().map(Vec::len).sum::<usize>()).unwrap_or(u32::MAX);
     let placed = discounts::Placed::load(desk, connection, order_id)?;
+    let low = low_delivery(desk, connection, &facts, placed.as_ref())?;
     let (quoted, group) = placed.map(|placed| (placed.quoted_lines(), placed.buyer.group)).unwrap_or_default();
     held.lines.values_mut().for_each(|lines| lines.retain(|line| !quoted.contains(&line.line)));
-    let verdict = compare(desk, connection, held, &group)?;
+    let verdict = match (compare(desk, connection, held, &group)?, low) {
+        (verdict, None) => verdict,
+        (Verdict::Approve(_), Some(low)) => Verdict::Leave(low),
+        (Verdict::Leave(note), Some(low)) => Verdict::Leave(format!("{low}; {note}").chars().take(200).collect()),
+    };
     Ok(if matches!(verdict, Verdict::Approve(_)) || deciding_owner(connection, &facts)?.is_some() {
         Verdict::Approve(placed_lines)
     } else {

@@ -20,6 +20,7 @@ mod catalog;
 mod change;
 pub mod changed_items;
 mod current;
+pub mod delivery;
 pub mod discounts;
 mod doubts;
 pub mod file;
@@ -214,6 +215,6 @@ impl Capability for Prices {
     }
 
     fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        vec![kit::approvals::Source::stored(&approval::RULES)]
+        vec![kit::approvals::Source::stored(&approval::RULES), kit::approvals::Source::stored(&pages::LOWER_PRICE)]
     }
 }

@@ -88,6 +88,7 @@ ALTER TABLE price_hold DROP COLUMN look_ms;
     super::order_quotes::MIGRATION,
     super::discounts::MIGRATION,
     super::rule::MIGRATION,
+    super::delivery::MIGRATION,
 ];
 
 /// End day stored for an open-ended price.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use desk_catalog::prices::{bundles, order_quotes, phasing_out};
+use desk_catalog::prices::{bundles, delivery, order_quotes, phasing_out};
 use kit::web::request::Visitor;
 use kit::web::service_client::ask;
 use prost::Message;
 use stockmesh_desk_core::api::{MessageType, Method, decode};
 use stockmesh_desk_core::bundles::{Parts, available, item_of};
-use stockmesh_proto::common::v1::{Order, StockKey};
+use stockmesh_proto::common::v1::{HoldReason, Order, StockKey};
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -138,7 +138,7 @@ fn least(key: &StockKey, parts: &[(String, i64)], of: &BTreeMap<&str, Availabili
     }
 }
 
-/// Checks a request's goods and its bound quote, and replaces its bundles. A request with neither stays as it is.
+/// Checks a request's goods, delivery charge and bound quote, and replaces its bundles.
 pub async fn expand(visitor: &Visitor, method: &Method, message: &mut MessageType) -> Result<Asked, Reject> {
     let (desk, mut asked) = (&visitor.desk, Asked::default());
     let expanded = match method.full_name() {
@@ -147,12 +147,16 @@ pub async fn expand(visitor: &Visitor, method: &Method, message: &mut MessageTyp
             check_order(visitor, request.order.as_ref(), &request.reservation_id).await?;
             let order = request.order.get_or_insert_default();
             let has_bundles = bundles::expand_order(desk, order).await?;
+            let is_low = delivery::needs_hold(desk, visitor.credentials.caller.principal(), order).await?;
             if let Some(signature) =
                 order_quotes::admit_order(desk, order.clone(), request.price_signature.clone()).await?
             {
                 (asked.admitted, request.price_signature) = (Some(order.order_id.clone()), signature);
             }
-            (has_bundles || asked.admitted.is_some()).then(|| request.encode_to_vec())
+            if is_low && !request.holds.contains(&i32::from(HoldReason::Price)) {
+                request.holds.push(HoldReason::Price.into());
+            }
+            (has_bundles || is_low || asked.admitted.is_some()).then(|| request.encode_to_vec())
         }
         // The method expands bundles itself.
         "stockmesh.desk.v1.CustomerService.PlaceOrderForCustomer" => {

@@ -4,6 +4,7 @@
 
 pub mod adjustment;
 mod approved;
+pub mod delivery;
 pub mod markdown;
 pub mod orders;
 pub mod quoted;

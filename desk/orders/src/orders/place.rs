@@ -7,7 +7,7 @@
 //! Both writes are keyed work. An order with a bound quote, or one that changes a known customer, falls back to the one writer.
 
 use desk_catalog::items::catalog;
-use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out, sign_listed};
+use desk_catalog::prices::{bundles, check_codes, delivery, discounts, order_quotes, phasing_out, sign_listed};
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, audit};
@@ -254,6 +254,8 @@ async fn place_with(
     let refused = |reject: Reject| to_status(&reject);
     let mut order = checked(desk, &request).await.map_err(refused)?;
     Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
+    let is_low = !holds.contains(&HoldReason::Price)
+        && delivery::needs_hold(desk, credentials.caller.principal(), &order).await.map_err(refused)?;
     let address = address_of(&request).cloned();
     let PlaceOrderForCustomerRequest {
         order: _,
@@ -294,7 +296,7 @@ async fn place_with(
         price_signature,
         compute_taxes,
         reservation_id,
-        holds: holds.iter().copied().chain(review).map(i32::from).collect(),
+        holds: holds.iter().copied().chain(review).chain(is_low.then_some(HoldReason::Price)).map(i32::from).collect(),
         ..PlaceOrderRequest::default()
     };
     let address = address.as_ref().or(noted.known_address.as_ref());

@@ -1,7 +1,8 @@
 //! Counts a named price below the regular one against the person's refund limit. Otherwise an exchange at a penny would give goods away unchecked.
 
-use desk_catalog::prices::{list_of, today};
+use desk_catalog::prices::{delivery, list_of, today};
 use desk_catalog::promotions::unit_costs;
+use kit::approvals::is_deciding_owner;
 use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::prices::markdown::{Replaced, below_cost_minor, markdown_minor, unpriced_item};
@@ -37,6 +38,21 @@ pub async fn count_markdown(
         }
         None => markdown_minor(&list, &market, order, goods, replaced),
     };
+    count(client, id, order, total_minor).await
+}
+
+/// Counts the delivery of an order that was for pickup, since an order can't get a charge later.
+pub async fn count_free_delivery(client: &ServiceClient, order: &Order) -> Result<(), Reject> {
+    let by = client.credentials().caller.principal().clone();
+    if client.desk.readers.read(move |connection| Ok(is_deciding_owner(connection, &by)?)).await? {
+        return Ok(());
+    }
+    let price = delivery::stated(&client.desk, &order.currency_code).await?;
+    let minor = price.markdown_minor(&Order { delivery: None, ..order.clone() }, None);
+    count(client, "delivery", order, minor).await
+}
+
+async fn count(client: &ServiceClient, id: &str, order: &Order, total_minor: i64) -> Result<(), Reject> {
     if total_minor == 0 {
         return Ok(());
     }
@@ -45,7 +61,7 @@ pub async fn count_markdown(
         if reject.reason != Reason::RefundNeedsApproval {
             return reject;
         }
-        let amount = money_text(total_minor, currency.code());
+        let amount = money_text(total_minor, &order.currency_code);
         let message =
             format!("the price is {amount} below the regular price, which counts as a refund: {}", reject.message);
         Reject::new(reject.reason, message).field("price")

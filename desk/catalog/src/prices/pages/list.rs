@@ -9,7 +9,7 @@ use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::{Price, PriceStep};
 use stockmesh_types::{BusinessDate, Reject};
 
-use super::{CHANGE, IMPORT, form, item, item_address, rule, waiting};
+use super::{CHANGE, IMPORT, delivery, form, item, item_address, rule, waiting};
 use crate::items::catalog;
 use crate::prices::{SHOW, tables, texts as say, today};
 
@@ -104,7 +104,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let button = |href, label| html! { @if visitor.client().may(CHANGE) { a.button href=(href) { (label) } } };
     let head = Head::new(say::TITLE)
         .line(say::on(&visitor.locale.day(&day.to_string())))
-        .actions(html! { (export_menu(&visitor)) (button(IMPORT, say::IMPORT)) (button(rule::ADDRESS, say::BY_RULE)) (button(form::ADDRESS, say::CHANGE)) });
+        .actions(html! { (export_menu(&visitor)) (button(IMPORT, say::IMPORT)) (button(delivery::ADDRESS, delivery::TITLE)) (button(rule::ADDRESS, say::BY_RULE)) (button(form::ADDRESS, say::CHANGE)) });
     let (waiting, overrides) = (waiting(&visitor, "").await?, item::overrides(&visitor).await?);
     Ok(visitor.page(head, html! { (super::tax::pointer(&visitor)) (waiting) (list.card(&batch, button(IMPORT, say::IMPORT))) (overrides) }))
 }

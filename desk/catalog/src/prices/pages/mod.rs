@@ -1,5 +1,6 @@
 //! Pages of the price list: prices in force on a day, one item with its history, changes by form, and their approval.
 
+mod delivery;
 mod form;
 mod item;
 mod list;
@@ -26,6 +27,8 @@ use stockmesh_types::{Principal, Reason, Reject};
 
 use super::{approval, change, grpc, tables, texts as say};
 
+pub(super) use delivery::LOWER_PRICE;
+
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
 /// Maximum pending changes shown.
@@ -42,6 +45,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(form::ADDRESS, get(form::show).post(form::submit))
         .route(rule::ADDRESS, get(rule::show).post(rule::submit))
         .route(tax::ADDRESS, get(tax::show).post(tax::submit))
+        .route(delivery::ADDRESS, get(delivery::show).post(delivery::submit))
         .route("/prices/act", post(act))
         .with_state(Arc::clone(desk))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use desk_catalog::prices;
+use desk_catalog::prices::delivery::{self, DeliveryPrice};
 use kit::store::Connection;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field};
@@ -101,6 +102,7 @@ pub struct Draft<'a> {
     pub duplicates: Vec<Customer>,
     /// By line; `None`: the item has no price.
     pub listed: Vec<Option<Listed>>,
+    pub delivery_price: DeliveryPrice,
     /// The refusal of the first line that can't be ordered at any price.
     not_for_sale: Option<Reject>,
 }
@@ -133,7 +135,17 @@ impl<'a> Draft<'a> {
         };
         let duplicates =
             if known.is_some() { Vec::new() } else { records::duplicates(desk, &id, &fields::typed(&editor)).await? };
-        let draft = Self { visitor, editor, markets, known, duplicates, listed: Vec::new(), not_for_sale: None };
+        let delivery_price = delivery::stated(desk, editor.get(&CURRENCY)).await?;
+        let draft = Self {
+            visitor,
+            editor,
+            markets,
+            known,
+            duplicates,
+            listed: Vec::new(),
+            delivery_price,
+            not_for_sale: None,
+        };
         let editor = &draft.editor;
         let mut basket = Order {
             channel: editor.get(&CHANNEL).to_owned(),
@@ -204,12 +216,10 @@ impl<'a> Draft<'a> {
         Ok((quantity, LinePrice { sales_minor, taxes_inside, ..LinePrice::default() }))
     }
 
-    fn charges(&self) -> Result<Vec<OrderCharge>, Reject> {
-        let is_free = self.editor.get(&CHARGE).is_empty() || self.editor.get(&DELIVERY) == PICKUP;
-        let sales_minor = if is_free { 0 } else { self.editor.money(&CHARGE, self.currency())? };
+    fn charges(&self, sales_minor: i64) -> Vec<OrderCharge> {
         let price = Some(LinePrice { sales_minor, taxes_inside: self.has_taxes(), ..LinePrice::default() });
         let charge = OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price };
-        Ok(if sales_minor == 0 { Vec::new() } else { vec![charge] })
+        if sales_minor == 0 { Vec::new() } else { vec![charge] }
     }
 
     /// Sets the order's destination, and returns its recipient unless that is the customer.
@@ -263,13 +273,14 @@ impl<'a> Draft<'a> {
         } else {
             (PaymentTerms::Prepaid, HoldReason::Payment)
         };
+        let is_typed = !editor.get(&CHARGE).is_empty() && editor.get(&DELIVERY) != PICKUP;
         let mut order = Order {
             channel: editor.text(&self.markets.channel())?,
             customer: Some(PartyRef { id: editor.get(&CUSTOMER).to_owned() }),
             currency_code,
             shortage_policy: ShortagePolicy::Backorder.into(),
             payment_terms: terms.into(),
-            charges: self.charges()?,
+            charges: self.charges(if is_typed { editor.money(&CHARGE, self.currency())? } else { 0 }),
             ..Order::default()
         };
         let recipient = self.deliver(&mut order, &details).await?;
@@ -288,10 +299,18 @@ impl<'a> Draft<'a> {
         let codes = editor.text(&CODES)?;
         let codes: Vec<String> =
             codes.split(',').map(str::trim).filter(|code| !code.is_empty()).map(str::to_owned).collect();
-        let (desk, unpriced) = (&self.visitor.desk, order.clone());
+        let (desk, mut unpriced) = (&self.visitor.desk, order.clone());
         // An earlier attempt of this form may have reserved the code.
         order.order_id = place::number_of(desk, place::PREFIX, editor.get(&FORM_ID)).await?.unwrap_or_default();
-        let offers = prices::price_order(desk, &mut order, &codes).await?.offers;
+        let mut answer = prices::price_order(desk, &mut order, &codes).await?;
+        // Whether delivery is free depends on the promotions, and those may then reduce the charge.
+        let due_minor = self.delivery_price.due_minor(&order);
+        if !is_typed && due_minor > 0 {
+            unpriced.charges = self.charges(due_minor);
+            order = Order { order_id: order.order_id, ..unpriced.clone() };
+            answer = prices::price_order(desk, &mut order, &codes).await?;
+        }
+        is_marked_down |= delivery::difference(desk, self.delivery_price, &order, answer.delivery.as_ref()).is_some();
         order.order_id.clear();
         let request = PlaceOrderForCustomerRequest {
             order: Some(order),
@@ -302,6 +321,6 @@ impl<'a> Draft<'a> {
             ..PlaceOrderForCustomerRequest::default()
         };
         let holds = [hold].into_iter().chain(is_marked_down.then_some(HoldReason::Price)).collect();
-        Ok((Entered { request, holds, is_at_list_prices, unpriced, codes }, offers))
+        Ok((Entered { request, holds, is_at_list_prices, unpriced, codes }, answer.offers))
     }
 }

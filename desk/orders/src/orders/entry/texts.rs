@@ -85,6 +85,8 @@ pub const NOT_ENTERED: &str = "No order of this number was entered here.";
 
 kit::texts! {
     available(units: &str) = "{units} available online";
+    charge_hint(price: &str) = "Empty: {price}. A lower charge counts as a price below the list.";
+    free_from(price: &str, goods: &str) = "{price}, free from {goods}";
     promised(day: &str) = "{PROMISED} {day}";
     partly_promised(day: &str) = "Items in stock are promised for {day}";
     waiting(units: &str, name: &str) = "{units} × {name}";

@@ -98,12 +98,18 @@ fn update_button(text: &str) -> Html {
 
 fn delivery_card(draft: &Draft<'_>) -> Html {
     let (editor, sites) = (&draft.editor, crate::orders::pickup_sites(draft.visitor, PLACE));
+    let (price, money) = (draft.delivery_price, |minor| draft.visitor.locale.money(minor, draft.currency()));
+    let hint = match (price.price_minor, price.free_from_minor) {
+        (0, _) => String::new(),
+        (minor, 0) => say::charge_hint(&money(minor)),
+        (minor, from) => say::charge_hint(&say::free_from(&money(minor), &money(from))),
+    };
     let content = html! {
         div.body {
             div.fields {
                 (editor.field(&DELIVERY))
                 @if editor.get(&DELIVERY) == draft::PICKUP { (editor.field(&draft::SITE.among(&sites))) }
-                @else { (editor.field(&draft::CHARGE)) }
+                @else { (editor.field(&draft::CHARGE.hint(&hint))) }
             }
             @if editor.get(&DELIVERY) == draft::OTHER { (editor.field(&draft::RECIPIENT)) (draft::SHIP_TO.render(editor)) }
         }

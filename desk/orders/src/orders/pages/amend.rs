@@ -387,6 +387,10 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
             payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
         }
     }
+    let is_pickup = order.delivery.as_ref().is_some_and(|terms| !terms.pickup_node.is_empty());
+    if is_pickup && matches!(&change, Change::Deliver(terms) if terms.pickup_node.is_empty()) {
+        payments::count_free_delivery(client, &order).await?;
+    }
     let status = if let Change::Send(address) = change {
         let (request_id, order_id, address) = (request.to_owned(), id.to_owned(), Some(address));
         change_address(client, ChangeOrderAddressRequest { request_id, order_id, address }).await?.status
