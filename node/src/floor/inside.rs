@@ -45,8 +45,8 @@ pub struct Inside {
     pub(crate) is_exchange: bool,
     /// The request's cash has not left the drawer yet.
     pub(crate) is_refusable: bool,
-    /// The request's customer has a high return risk.
-    pub(crate) is_risky: bool,
+    /// Whether the request's customer has a high return risk; `None`: the floor has not asked.
+    pub(crate) is_risky: Option<bool>,
 }
 
 impl Service<Request<Body>> for Inside {
@@ -80,8 +80,8 @@ impl Service<Request<Body>> for Inside {
         if self.is_exchange {
             extensions.insert(crate::grpc::controls::ForExchange);
         }
-        if self.is_risky {
-            extensions.insert(crate::grpc::controls::HighRisk);
+        if let Some(is_high) = self.is_risky {
+            extensions.insert(crate::grpc::controls::HighRisk(is_high));
         }
         if self.is_refusable {
             extensions.insert(crate::grpc::controls::Refusable);

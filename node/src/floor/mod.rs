@@ -259,7 +259,7 @@ impl Floor {
             excess: None,
             is_exchange: false,
             is_refusable: false,
-            is_risky: false,
+            is_risky: None,
         }
     }
 

@@ -5,23 +5,31 @@
 //! Must not know: pages.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use stockmesh_node_core::command::PayOutLimit;
 use stockmesh_node_core::{Checks, Standing};
 use stockmesh_proto::common::v1::RefundLimit;
 use stockmesh_proto::convert::money_text;
+use stockmesh_proto::desk::v1::CheckReturnRiskRequest;
+use stockmesh_proto::desk::v1::site_counter_service_client::SiteCounterServiceClient;
 use stockmesh_proto::feed::v1::{SaleDetails, TenderKind};
 use stockmesh_proto::node::v1::MoveCashRequest;
 use stockmesh_service::access::approvals::ApprovalSettings;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::to_status;
-use stockmesh_types::{Role, is_person};
+use stockmesh_types::{NodeId, Role, is_person};
 use tonic::{Extensions, Request, Status};
 
-use super::NodeApi;
 use super::bundles::SaleRequest;
 use super::prices::Entered;
+use super::{Hosted, NodeApi};
 use crate::config::Config;
+
+/// Deadline of the desk's answer about a return risk. The refund itself must fit into the rest of a device's 3 seconds.
+const RISK_TIMEOUT: Duration = Duration::from_millis(1_250);
+/// Why a refund within the caller's limits waits.
+pub(super) const HIGH_RISK: &str = "the customer's return risk is high";
 
 /// Marks a request that carries out a decision of the office.
 #[derive(Clone, Copy, Debug)]
@@ -35,9 +43,9 @@ pub(crate) struct ForExchange;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Refusable;
 
-/// Marks the floor's refund for a customer with a high return risk.
+/// Whether the customer's return risk is high. The floor asks once for all lines of an order, before it takes their goods back.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct HighRisk;
+pub(crate) struct HighRisk(pub bool);
 
 /// The limit that a request exceeds, in words. The floor sets it for every sale, because only the floor knows a manager's approval.
 #[derive(Clone, Debug)]
@@ -137,10 +145,36 @@ impl NodeApi {
         Ok(())
     }
 
+    /// Whether the customer's return risk calls for a second person. While the desk is silent, the refund limits alone decide.
+    pub(crate) async fn is_risky(&self, caller: &Credentials, node: &NodeId, of: CheckReturnRiskRequest) -> bool {
+        let Ok(desk) = self.gift_cards.desk() else { return false };
+        if self.decides_alone(caller) || !self.nodes.get(node).is_some_and(Hosted::has_coordinator) {
+            return false;
+        }
+        let (desk, request) =
+            (desk.with_deadline(RISK_TIMEOUT), CheckReturnRiskRequest { node: node.to_string(), ..of });
+        let answer = stockmesh_service::ask!(desk, SiteCounterServiceClient, check_return_risk, request);
+        answer.is_ok_and(|answer| answer.is_high)
+    }
+
+    /// The same for a request's caller.
+    pub(super) async fn is_risky_for<T>(&self, request: &Request<T>, node: &str, of: CheckReturnRiskRequest) -> bool {
+        if let Some(HighRisk(is_high)) = request.extensions().get() {
+            return *is_high;
+        }
+        let Ok((_, node, _)) = self.admit(request, node) else { return false };
+        let Ok(caller) = Credentials::of(request, &self.security) else { return false };
+        self.is_risky(&caller, &node, of).await
+    }
+
     /// The caller's limit for a refund. At a high risk it is 0, so that any amount waits for a second person.
-    pub(super) fn limit_for<T>(&self, request: &Request<T>, roles: &[Role], is_returned: bool) -> Option<RefundLimit> {
-        let is_risky = request.extensions().get::<HighRisk>().is_some();
-        if is_risky { Some(RefundLimit::default()) } else { self.refund_limits().of(roles, is_returned) }
+    pub(super) fn limit_for(&self, roles: &[Role], is_returned: bool, is_risky: bool) -> Option<RefundLimit> {
+        let limit = self.refund_limits().of(roles, is_returned);
+        if !is_risky {
+            return limit;
+        }
+        // A refund that a till has paid already still counts in its day.
+        Some(RefundLimit { day: limit.and_then(|limit| limit.day), ..RefundLimit::default() })
     }
 
     /// Whether the caller counts at a node, and may not review counts there. Blind counts hide their stock from such a person.

@@ -5,10 +5,11 @@
 
 use std::time::Duration;
 
-use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::{AskSaleRefund, Command, RejectRefund};
+use stockmesh_node_core::{Answer, Document, DocumentKind};
 use stockmesh_proto::common::v1::{LinePrice, RefundLimit, TaxLine};
 use stockmesh_proto::convert::money_text;
+use stockmesh_proto::desk::v1::CheckReturnRiskRequest;
 use stockmesh_proto::node::v1::{
     Refund, RefundState, ReturnAtCounterRequest, ReturnAtCounterResponse, VoidSaleRequest, VoidSaleResponse,
 };
@@ -18,6 +19,7 @@ use stockmesh_types::{ItemId, LogTime, OrderId, Reason, Reject, RequestId, Role}
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
+use super::controls::HIGH_RISK;
 use super::{Change, NodeApi};
 use crate::copies::prices::tax_class;
 use crate::writer::View;
@@ -45,6 +47,7 @@ impl NodeApi {
         // Goods without a receipt rest on a word, as those do that the customer keeps.
         let is_proven = !body.kept && !body.without_receipt;
         let rates = self.rates_of_goods(&request).await?;
+        let (asked, is_risky) = tokio::join!(self.ask_sale_node(&request), self.is_risky_return(&request));
         let given = |command: &mut Command| {
             let terms = match command {
                 Command::ReturnAtCounter(back) => &mut back.terms,
@@ -62,12 +65,12 @@ impl NodeApi {
                 Command::AllowAtCounter(kept) => &mut kept.terms,
                 _ => return,
             };
-            terms.limit = self.limit_for(&request, &roles, is_proven);
+            terms.limit = self.limit_for(&roles, is_proven, is_risky);
+            terms.is_risky = is_risky;
             terms.fee_ppm = reason.fee_ppm;
         };
-        let asked = self.ask_sale_node(&request).await;
         match self.change_with(&request, given).await {
-            Ok(Answer::ReturnedAtCounter(response)) => self.paid_or_waits(&request, response, &roles).await,
+            Ok(Answer::ReturnedAtCounter(response)) => self.paid_or_waits(&request, response, &roles, is_risky).await,
             Ok(other) => Err(internal(&format!("an answer of another kind: {other:?}"))),
             Err(refused) => {
                 if let Some(refund_id) = asked.filter(|_| known_reason(&refused) != Some(Reason::RefundNeedsApproval)) {
@@ -76,6 +79,28 @@ impl NodeApi {
                 Err(refused)
             }
         }
+    }
+
+    /// Whether a return pays a customer with a high return risk. The desk is not asked about a sale of this node that names nobody.
+    async fn is_risky_return(&self, request: &Request<ReturnAtCounterRequest>) -> bool {
+        let body = request.get_ref();
+        let Ok(id) = OrderId::new(&body.sale_id) else { return false };
+        let sale_node = if body.sale_node.is_empty() { &body.node } else { &body.sale_node };
+        let has_customer = move |view: &View<'_>| match view.archive.document(DocumentKind::Sale, &id) {
+            Some(Document::Sale(sale)) => Ok(sale.details.as_ref().is_some_and(|of| !of.customer_id.is_empty())),
+            _ => Ok(false),
+        };
+        let is_paid = body.refund_due || body.refund.is_some();
+        if !is_paid || (*sale_node == body.node && !self.look(request, &body.node, has_customer).await.unwrap_or(false))
+        {
+            return false;
+        }
+        let of_sale = CheckReturnRiskRequest {
+            sale_node: sale_node.clone(),
+            sale_id: body.sale_id.clone(),
+            ..Default::default()
+        };
+        self.is_risky_for(request, &body.node, of_sale).await
     }
 
     /// The tax rates of each line without a receipt, where the site knows them. A till that states its prices has booked its sales at their rates.
@@ -165,6 +190,7 @@ impl NodeApi {
         request: &Request<ReturnAtCounterRequest>,
         response: ReturnAtCounterResponse,
         roles: &[Role],
+        is_risky: bool,
     ) -> Result<Response<ReturnAtCounterResponse>, Status> {
         let waited = response.refund.as_ref().is_some_and(|refund| refund.state() == RefundState::WaitingForApproval);
         if !waited {
@@ -174,7 +200,7 @@ impl NodeApi {
         let node = &request.get_ref().node;
         let refund = self.look(request, node, move |view| view.state.refund(&id, view.archive)).await?;
         match refund.state() {
-            RefundState::WaitingForApproval => Err(to_status(&self.needs_second(&refund, roles))),
+            RefundState::WaitingForApproval => Err(to_status(&self.needs_second(&refund, roles, is_risky))),
             RefundState::Refused => {
                 let message = format!("refund {}: {}", refund.refund_id, refund.refused_because);
                 Err(to_status(&Reject::new(Reason::RefundNotPending, message).field("return_id")))
@@ -183,7 +209,7 @@ impl NodeApi {
         }
     }
 
-    fn needs_second(&self, refund: &Refund, roles: &[Role]) -> Reject {
+    fn needs_second(&self, refund: &Refund, roles: &[Role], is_risky: bool) -> Reject {
         let Refund { refund_id, amount_minor, currency_code, refunded_before_minor, .. } = refund;
         let is_proven = !refund.without_receipt && !refund.return_id.is_empty();
         let goods = match () {
@@ -196,6 +222,7 @@ impl NodeApi {
         let shown = |limit: &RefundLimit| money_text(limit.minor_in(currency_code), currency_code);
         let unpriced = "nobody sold them here lately";
         let why = match limit.as_ref().map(|limit| (limit, limit.day.as_deref())) {
+            _ if is_risky => HIGH_RISK.to_owned(),
             Some((limit, _)) if sum_minor > limit.minor_in(currency_code) => {
                 let adds_up = refund.without_receipt && *refunded_before_minor > 0;
                 format!("your limit is {}{}", shown(limit), if adds_up { " for all of today's" } else { "" })

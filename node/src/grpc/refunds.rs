@@ -3,16 +3,18 @@
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::Command;
 use stockmesh_proto::common::v1::Money;
+use stockmesh_proto::desk::v1::CheckReturnRiskRequest;
 use stockmesh_proto::node::v1::{
     ApproveRefundRequest, ApproveRefundResponse, Refund, RefundState, RequestRefundRequest, RequestRefundResponse,
 };
 use stockmesh_service::access::LargeRefund;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::{internal, to_status};
-use stockmesh_types::Role;
+use stockmesh_types::{Reason, Reject, Role};
 use tonic::{Request, Response, Status};
 
 use super::NodeApi;
+use super::controls::HIGH_RISK;
 
 impl NodeApi {
     /// The caller's roles at a node. A caller without roles (the node itself) counts as a till.
@@ -32,12 +34,14 @@ impl NodeApi {
         let reason =
             self.return_reason(&request, ("reason_code", &body.reason_code), !body.return_id.is_empty()).await?;
         let is_exchange = request.extensions().get::<super::controls::ForExchange>().is_some();
+        let of_order = CheckReturnRiskRequest { order_id: body.order_id.clone(), ..Default::default() };
+        let is_risky = self.is_risky_for(&request, &body.node, of_order).await;
         let given = |command: &mut Command| {
             if let Command::RequestRefund(refund) = command {
                 if is_exchange {
                     refund.pay_offline = Some(stockmesh_proto::common::v1::Tender::Split);
                 }
-                refund.limit = self.limit_for(&request, &roles, refund.return_id.is_some());
+                refund.limit = self.limit_for(&roles, refund.return_id.is_some(), is_risky);
                 refund.fee_ppm = if refund.return_id.is_some() { reason.fee_ppm } else { 0 };
             }
         };
@@ -46,14 +50,18 @@ impl NodeApi {
                 if refund.state() == RefundState::WaitingForApproval =>
             {
                 // It was remembered, so it is no reject of the core; to the caller it is one.
-                Err(self.above_limit(&refund, &roles))
+                Err(self.above_limit(&refund, &roles, is_risky))
             }
             Answer::RefundRequested(response) => Ok(Response::new(response)),
             other => Err(internal(&format!("an answer of another kind: {other:?}"))),
         }
     }
 
-    fn above_limit(&self, refund: &Refund, roles: &[Role]) -> Status {
+    fn above_limit(&self, refund: &Refund, roles: &[Role], is_risky: bool) -> Status {
+        if is_risky {
+            let message = format!("refund {} waits for a second person: {HIGH_RISK}", refund.refund_id);
+            return to_status(&Reject::new(Reason::RefundNeedsApproval, message));
+        }
         let large = LargeRefund {
             refund_id: &refund.refund_id,
             amount: &Money { currency_code: refund.currency_code.clone(), minor: refund.amount_minor },

@@ -1,5 +1,6 @@
 //! Tests the controls that join a site's floor and the office: the return risk, and blind counts.
 
+use serde_json::json;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::PrincipalKind;
@@ -11,10 +12,10 @@ use crate::messages::between;
 use crate::order_pages::post;
 use crate::restores::ITEM;
 use crate::signed_in::sign_in;
-use crate::world::{eventually, shipment, web_order};
+use crate::world::{eventually, now_ms, shipment, web_order};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_high_return_risk_stops_the_floor_and_a_blind_count_closes_stock_to_its_counters() {
+async fn a_high_return_risk_stops_the_floor_and_other_tills_and_a_blind_count_closes_stock_to_its_counters() {
     let (world, floor) = &start_with_floor().await;
     let desk = Desk::of(world);
     world.master_data(&[ITEM]).await;
@@ -55,4 +56,25 @@ async fn a_high_return_risk_stops_the_floor_and_a_blind_count_closes_stock_to_it
     assert!(counter.try_node("store-1", &list).await.complaint.contains("is being counted"));
     shows("the office hides the stock", &["blind count is open"], || ask(world, &item, &sam, "")).await;
     assert!(ask(world, &item, dana, "").await.starts_with("HTTP/1.1 200"));
+
+    // Another maker's till, with an order and with a receipt of the same customer.
+    let till = desk.joined_by(PrincipalKind::System, "till", "point-of-sale");
+    let goods = json!({ "item": ITEM });
+    let line = json!({ "stock_key": goods, "quantity": 100, "price": { "sales_minor": 1_000 } });
+    let details = json!({ "customer_id": "c-1", "tenders": [{ "kind": "cash", "amount_minor": 1_000 }] });
+    let sale = json!({ "sale_id": "T-1", "currency_code": "GBP", "sold_time_ms": now_ms(), "lines": [line], "details": details });
+    till.node("store-1", &["call", "CounterService/RecordSale", "--json", &sale.to_string()]).await;
+    world.settle().await;
+    let (penny, line) = (json!({ "currency_code": "GBP", "minor": 1 }), json!({ "stock_key": goods, "quantity": 1 }));
+    let of_order = json!({ "order_id": "W-2", "line": 1, "quantity": 1, "reason": "goodwill", "amount": penny });
+    let of_sale = json!({ "sale_id": "T-1", "lines": [line], "refund_due": true, "tender": "cash" });
+    for (method, request) in [("ReturnService/RequestRefund", of_order), ("CounterService/ReturnAtCounter", of_sale)] {
+        let request = request.to_string();
+        eventually("a till's refund waits", || async {
+            let complaint = till.try_node("store-1", &["call", method, "--json", &request]).await.complaint;
+            let waits = complaint.contains("REFUND_NEEDS_APPROVAL") && complaint.contains("return risk is high");
+            if waits { Ok(()) } else { Err(format!("{method}: {complaint}")) }
+        })
+        .await;
+    }
 }

@@ -11,17 +11,17 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{BoughtHere, CounterRefundPaid, RefundDetails};
 use stockmesh_proto::node::v1::{RefundState, ReturnAtCounterResponse};
-use stockmesh_types::{Currency, Money, NodeId, OrderId, PrincipalKind, Reason, Reject, StockKey};
+use stockmesh_types::{Currency, Money, NodeId, OrderId, Reason, Reject, StockKey};
 
 use super::counter_goods::{handed_in, take_all_back};
 use super::counter_return::pay_back;
-use super::refund_limits::{add_today, count_for_day, given_today, is_above, spend, wait_for_approval};
+use super::refund_limits::{count_for_day, is_above, spend, wait_for_approval};
 use super::returns::{BoughtOn, Origin, tell_unknown_sale};
+use super::tally::Tally;
 use super::tenders::spread;
 use crate::documents::{CounterRefund, Document, DocumentKind, RefundDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
-use crate::outbound::Given;
 use crate::outbound::views::refund_view;
 
 /// Longest record of a refund: it must fit into one value of the store.
@@ -46,6 +46,8 @@ pub struct CounterTerms {
     pub prices: Vec<common::LinePrice>,
     /// The caller's limit; `None`: no limit.
     pub limit: Option<common::RefundLimit>,
+    /// The customer's return risk is high, which is why `limit` is 0.
+    pub is_risky: bool,
     /// Tenders that pay the refund, instead of its one tender. The cards' numbers are sealed.
     pub details: Option<RefundDetails>,
     /// Price of another node's goods, in case that node does not answer.
@@ -85,7 +87,7 @@ pub(super) fn given_before(draft: &Draft<'_>, counter: &CounterRefund) -> i64 {
     match sale_id.and_then(|id| draft.document(DocumentKind::Sale, &id)) {
         Some(Document::Sale(sale)) if counter.kept => sale.allowed_minor(),
         Some(Document::Sale(sale)) => sale.refunded_minor,
-        _ => 0,
+        _ => Tally::of_sale(draft, &counter.sale_node, &counter.sale_id).map_or(0, |tally| tally.minor(draft)),
     }
 }
 
@@ -101,12 +103,12 @@ pub(super) fn give_or_wait(
         let message = "the goods and their serial numbers are too many for one return: take them back in parts";
         return Err(Reject::new(Reason::TooManyLines, message).field("lines"));
     }
-    // Without a receipt there is no sale to add up, so a person's day stands in for it. A till's certificate serves many cashiers.
+    // Without a receipt there is no sale to add up, so a person's day stands in for it.
     let is_unproven = refund.counter.as_ref().is_some_and(|counter| counter.sale_id.is_empty());
-    let day_limit = limit.filter(|_| is_unproven && context.principal.kind == PrincipalKind::User);
-    let before_minor = match day_limit {
-        Some(limit) => given_today(context, draft, Given::WithoutReceipt, &refund.currency_code)
-            .unwrap_or_else(|| limit.minor_in(&refund.currency_code)),
+    let people = refund.people.as_ref().filter(|_| is_unproven);
+    let day = people.and_then(|people| Tally::of_day(context, draft, &people.cashier, None, &refund.currency_code));
+    let before_minor = match &day {
+        Some(day) => day.minor(draft),
         None => refund.counter.as_ref().map_or(0, |counter| given_before(draft, counter)),
     };
     let mut answer = ReturnAtCounterResponse::default();
@@ -122,8 +124,8 @@ pub(super) fn give_or_wait(
         wait_for_approval(draft, id, &mut refund, before_minor)?;
     } else {
         answer = carry_out(context, draft, id, &mut refund, limit)?;
-        if day_limit.is_some() {
-            add_today(context, draft, Given::WithoutReceipt, (&refund.currency_code, refund.amount_minor));
+        if let Some(day) = day {
+            day.add(draft, refund.amount_minor);
         }
     }
     answer.refund_id = id.to_string();
@@ -173,6 +175,9 @@ pub(super) fn carry_out(
         refund.state = RefundState::PaidOffline.into();
         let (sale_id, node) = (OrderId::new(&counter.sale_id)?, NodeId::new(&counter.sale_node)?);
         counter.exception_id = tell_unknown_sale(draft, &sale_id, &node);
+    }
+    if let Some(tally) = Tally::of_sale(draft, &counter.sale_node, &counter.sale_id) {
+        tally.add(draft, amount.minor.saturating_add(counter.fee_minor));
     }
     let day_limit = count_for_day(context, draft, limit, (&refund.currency_code, amount.minor));
     draft.say(Fact::CounterRefundPaid(CounterRefundPaid {

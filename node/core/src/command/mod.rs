@@ -49,6 +49,7 @@ mod sale;
 mod sale_refund;
 mod sell;
 mod ship;
+mod tally;
 mod tenders;
 mod transfer;
 mod wave;

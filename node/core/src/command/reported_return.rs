@@ -17,6 +17,7 @@ use super::counter_refund::CounterTerms;
 use super::no_receipt::taxed_parts;
 use super::refund_limits::{count_for_day, raise_above_limit};
 use super::returns::{BoughtOn, Origin, tell_unknown_sale};
+use super::tally::Tally;
 use crate::documents::{
     CounterRefund, Document, DocumentKind, EarlyReturn, EarlyReturns, RefundDocument, SaleDocument,
 };
@@ -191,11 +192,28 @@ impl ReportedReturn {
             })
         });
         let (limit, currency_code) = (terms.limit.as_ref(), amount.currency.code());
-        let before_minor = if let Fit::Fits(sale, _) = &fit { sale.refunded_minor - amount.minor } else { 0 };
+        let tally = if sale_id.is_empty() {
+            Tally::of_day(context, draft, &terms.cashier, terms.time_ms, currency_code)
+        } else {
+            Tally::of_sale(draft, &sale_node, &sale_id)
+        };
+        let before_minor = match &fit {
+            Fit::Fits(sale, _) => sale.refunded_minor - amount.minor,
+            _ => tally.as_ref().map_or(0, |tally| tally.minor(draft)),
+        };
+        if let Some(tally) = tally {
+            tally.add(draft, amount.minor);
+        }
         // The coordinator raises the exception for a day above its limit.
         let is_above = limit.is_some_and(|limit| limit.is_exceeded(currency_code, before_minor, amount.minor));
         if is_above && !matches!(fit, Fit::Fits(_, Some(_)) | Fit::Wrong(_)) {
-            let raised = raise_above_limit(context, draft, &return_id, amount);
+            let raised = if terms.is_risky {
+                let name = &context.principal.id;
+                let words = format!("{name} paid {amount} back without a second person: the return risk is high");
+                draft.except(ExceptionCode::RefundExceeded, None, 0, "refund", return_id.as_str(), words)
+            } else {
+                raise_above_limit(context, draft, &return_id, amount)
+            };
             if response.exception_id.is_empty() {
                 response.exception_id = raised;
             }

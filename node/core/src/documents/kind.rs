@@ -27,7 +27,7 @@ pub enum DocumentKind {
     Pickup,
     /// A conversion of kits.
     Conversion,
-    /// An order with refunds.
+    /// An order with refunds, or a tally of counter refunds.
     RefundedOrder,
     /// Lowest prices of an item.
     ItemPrices,

@@ -107,8 +107,6 @@ pub enum Given {
     Refunds = 0,
     /// Cash taken out of drawers, other than refunds.
     PayOuts = 1,
-    /// Refunds without a receipt that no second person approved.
-    WithoutReceipt = 2,
 }
 
 /// Money that one person gave in one currency.

@@ -18,8 +18,8 @@ use serde_json::json;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::site_counter_service_client::SiteCounterServiceClient;
 use stockmesh_proto::desk::v1::{
-    AddCounterCustomerRequest, Cashier, CheckReturnRiskRequest, CounterCustomer, CustomerDetails, FindPurchasesRequest,
-    GetAmountDueRequest, ListCounterCustomersRequest, Purchase,
+    AddCounterCustomerRequest, Cashier, CounterCustomer, CustomerDetails, FindPurchasesRequest, GetAmountDueRequest,
+    ListCounterCustomersRequest, Purchase,
 };
 use stockmesh_service::Cluster;
 use stockmesh_service::status::{explain, reject_of};
@@ -99,16 +99,6 @@ pub(super) async fn amount_due(floor: &Floor, person: &Person, order_id: &str) -
     let cashier = cashier(floor, person).ok()?;
     let request = GetAmountDueRequest { cashier, order_id: order_id.to_owned(), payment_id: String::new() };
     ask!(floor.desk, QUICK, get_amount_due, request).ok().map(|found| found.due.unwrap_or_default())
-}
-
-/// Whether the customer's return risk calls for a second person. While the desk is silent, the refund limits alone decide.
-pub(super) async fn is_risky(floor: &Floor, person: &Person, request: CheckReturnRiskRequest) -> bool {
-    if floor.api.decides_alone(&person.credentials) || !floor.is_linked(&person.node) {
-        return false;
-    }
-    let request = CheckReturnRiskRequest { node: person.node.to_string(), ..request };
-    // The refund itself must fit into the rest of the device's wait.
-    ask!(floor.desk, QUICK / 2, check_return_risk, request).is_ok_and(|answer| answer.is_high)
 }
 
 async fn add_customer(floor: &Floor, person: &Person, form: &Form) -> Result<CounterCustomer, Reject> {

@@ -11,7 +11,6 @@ use stockmesh_types::{ItemId, OrderId, Reason, Reject, StockKey};
 
 use super::known_sale::{KnownSale, sale_line};
 use super::{MOST_EXCHANGED, fee_minor, is_unsellable, orders};
-use crate::floor::desk;
 use crate::floor::inside::Inside;
 use crate::floor::steps::{Doing, Done};
 use crate::floor::till::counter::{APPROVES, agreed};
@@ -134,13 +133,6 @@ pub(in crate::floor) async fn take_back(doing: &Doing<'_>) -> Result<Done, Rejec
             return Err(Reject::new(Reason::InvalidValue, doing.t().till.cash_needs_manager).field("why"));
         }
     }
-    // The desk's copy of another store's sale comes without its customer.
-    let has_customer = |sale: &KnownSale| {
-        sale.is_elsewhere || sale.document.details.as_ref().is_some_and(|details| !details.customer_id.is_empty())
-    };
-    let sale_node = if store.is_empty() { doing.site() } else { store.to_owned() };
-    let of_sale = CheckReturnRiskRequest { sale_node, sale_id: form.get("of").to_owned(), ..Default::default() };
-    let is_risky = sale.as_ref().is_some_and(has_customer) && desk::is_risky(floor, person, of_sale).await;
     let elsewhere = sale.filter(|sale| sale.is_elsewhere);
     if elsewhere.is_some() || form.get("original") == "yes" {
         let rest = tenders.iter().position(|part| part.amount_minor == 0).unwrap_or(tenders.len());
@@ -166,7 +158,7 @@ pub(in crate::floor) async fn take_back(doing: &Doing<'_>) -> Result<Done, Rejec
         lines,
         ..ReturnAtCounterRequest::default()
     };
-    match (Inside { agreed, is_risky, ..doing.node() }).call(request).await {
+    match (Inside { agreed, ..doing.node() }).call(request).await {
         Ok(answer) => {
             let go = answer.refund.map(|_| receipt(&return_id));
             Ok(Done { said: doing.t().said_back.to_owned(), go })
@@ -241,7 +233,8 @@ pub(in crate::floor) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject
     }
     let credits = if doing.form.get("id").is_empty() { Vec::new() } else { credits(doing, &ids, &good, &bad).await? };
     let of_order = CheckReturnRiskRequest { order_id: order_id.clone(), ..Default::default() };
-    let (is_risky, mut refunds) = (desk::is_risky(doing.floor, doing.person, of_order).await, Vec::new());
+    let is_risky = Some(doing.floor.api.is_risky(&doing.person.credentials, &doing.person.node, of_order).await);
+    let mut refunds = Vec::new();
     for (n, id) in ids.iter().enumerate() {
         let (line, key) = orders::line_of(id)?;
         let (good, bad) = units_of(id, &good, &bad);

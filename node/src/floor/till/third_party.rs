@@ -125,7 +125,7 @@ async fn answered(
         excess: None,
         is_exchange: false,
         is_refusable: false,
-        is_risky: false,
+        is_risky: None,
     };
     let answer = inside.forward(path, encode(&message)).await?;
     let answer = decode(&method.output(), &answer);

@@ -500,3 +500,42 @@ fn a_person_s_returns_without_a_receipt_add_up_over_the_day() {
     node.now += 24 * HOUR;
     assert!(!waits(&mut node, "b-6"));
 }
+
+#[test]
+fn a_till_s_returns_without_a_receipt_add_up_by_cashier_and_day() {
+    let mut node = sold(2);
+    node.principal = Principal { kind: PrincipalKind::System, id: "till".into() };
+    let by = |cashier: &str| CounterTerms { cashier: cashier.into(), ..limited(300) };
+    let waits = |node: &mut TestNode, id: &str, cashier: &str| {
+        let refund = answer(node, unproven(id, "A", None, by(cashier))).refund.unwrap();
+        refund.state() == RefundState::WaitingForApproval
+    };
+    let asked = [("b-1", "maya"), ("b-2", "Maya"), ("b-3", "noor"), ("b-4", ""), ("b-5", "")];
+    assert_eq!(asked.map(|(id, cashier)| waits(&mut node, id, cashier)), [false, true, false, false, true]);
+    let yesterday = Some(node.now - 24 * HOUR);
+    for (id, time_ms, is_excess) in [("b-6", None, true), ("b-7", yesterday, false), ("b-8", yesterday, true)] {
+        let reported = CounterTerms { has_happened: true, time_ms, ..by("maya") };
+        let raised = answer(&mut node, unproven(id, "A", Some(250), reported)).exception_id;
+        assert_eq!(!raised.is_empty(), is_excess, "{id}");
+    }
+    is(&mut node, "maya");
+    assert!(waits(&mut node, "b-9", "olu"), "a person's own total counts, whomever they name");
+    sound(&node, "cashiers");
+}
+
+#[test]
+fn returns_of_another_store_s_sale_add_up() {
+    let (mut node, there) = (store(), ("t-77", "store-2"));
+    is(&mut node, "ann");
+    for (id, state) in [("b-1", RefundState::Paid), ("b-2", RefundState::WaitingForApproval)] {
+        node.ask(ask(id)).unwrap();
+        node.follow(decided(id, Some(300), None)).unwrap();
+        assert_eq!(answer(&mut node, back(id, there, 2, None, limited(500))).refund.unwrap().state(), state);
+    }
+    answer(&mut node, back("b-3", ("t-77", "store-3"), 2, Some(300), limited(500)));
+    assert_eq!(paid(&node).refund_id, "b-3", "a third store's receipt of that number is another sale");
+    let before = exceptions(&node);
+    answer(&mut node, back("b-4", there, 2, Some(300), CounterTerms { has_happened: true, ..limited(500) }));
+    assert_eq!(exceptions(&node), before + 2, "the sale is unchecked, and the limit is exceeded");
+    sound(&node, "another store's sale in parts");
+}
