@@ -34,12 +34,15 @@ use axum::Router;
 use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::problems::{Problem, Source};
+use kit::restore_log::{Replay, checks};
 use kit::store::{Arrived, Connection, StoreError};
+use kit::web::locale::Locale;
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::metrics::Figure;
 use tonic::service::RoutesBuilder;
 
@@ -127,6 +130,22 @@ impl Capability for Shipping {
     /// Parcels and tracking data are not derived from facts, so they stay.
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         connection.execute_batch("DELETE FROM parcel_back; DELETE FROM unshipped_order")
+    }
+
+    /// The desk voids no lost label itself: it may be on a parcel that the carrier has yet to scan.
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), StoreError> {
+        let settings = with.config.get::<Option<carrier::Settings>>().as_ref();
+        if settings.is_none_or(|settings| settings.carrier == carrier::Name::Simulated) {
+            return Ok(());
+        }
+        let (locale, until_ms) = (Locale::new(with.config), now_ms());
+        let until = format!("{}, {}", locale.day(&locale.date(until_ms)), locale.clock(until_ms));
+        let text = format!(
+            "Labels bought since {since}, up to {until}, may be unknown here, and packing their orders again buys new ones. Once those are \
+             packed, list the shipments of that time at EasyPost. Refund each label that is on no parcel and that no order here shows. Leave \
+             return labels: customers may have them"
+        );
+        checks::add(with.connection, "labels", &text)
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -4,13 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::CAPABILITIES;
+use kit::Capability;
+use kit::keys::Keys;
 use kit::readers::Readers;
+use kit::restore_log::{Replay, checks};
 use kit::store::{Connection, Row, Store, params};
+use kit::testing::config_of;
 use kit::writer::{self, Writer};
 use serde_json::json;
 use stockmesh_desk_core::shipping::{Delivery, Tracked};
 use stockmesh_proto::desk::v1::{Event, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
-use stockmesh_types::{ExceptionCode, Reason, Reject};
+use stockmesh_types::{ExceptionCode, Principal, PrincipalKind, Reason, Reject};
 use tokio::sync::watch;
 
 use super::carrier::fake::Shared;
@@ -19,7 +23,7 @@ use super::carrier::tests::{open, to, with};
 use super::carrier::{Consignment, Gateway};
 use super::labels::{Question, answer};
 use super::tables::{self, State};
-use super::{manifests, problems, return_labels, tracking};
+use super::{Shipping, manifests, problems, return_labels, tracking};
 
 const MINUTE: i64 = 60_000;
 
@@ -345,4 +349,20 @@ async fn a_return_gets_one_label() {
         ("TRK shp_1", "TRK shp_1", 1)
     );
     assert_eq!(with(&desk.fake, |fake| fake.shipments["shp_1"].asked["is_return"].clone()), true);
+}
+
+#[test]
+fn a_restore_that_may_have_lost_paid_labels_names_their_time() {
+    let dir = tempfile::tempdir().unwrap();
+    let keys = Keys::open(&dir.path().join("key")).unwrap();
+    let by = Principal { kind: PrincipalKind::Desk, id: "main".into() };
+    for (carrier, expected) in [("easypost", 1), ("simulated", 0)] {
+        let text = format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[shipping]\ncarrier = \"{carrier}\"\n");
+        let (config, connection) = (config_of(&text, CAPABILITIES), Connection::in_memory(&[]));
+        let with = Replay { connection: &connection, config: &config, keys: &keys, by: by.clone() };
+        Shipping.assume_worst(&with, "Fri 11 Dec, 10:15").unwrap();
+        let open = checks::open(&connection, 9).unwrap();
+        assert_eq!(open.len(), expected, "{carrier}");
+        assert!(open.iter().all(|check| check.text.starts_with("Labels bought since Fri 11 Dec, 10:15, up to ")));
+    }
 }
