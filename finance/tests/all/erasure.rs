@@ -2,17 +2,20 @@
 
 use std::path::Path;
 
+use prost::Message as _;
 use rusqlite::Connection;
 use stockmesh_finance::fold::fold;
-use stockmesh_finance::store::{FILE_NAME, open_reader};
+use stockmesh_finance::store::{EntryFilter, FILE_NAME, open_reader};
 use stockmesh_finance_core::Settings;
+use stockmesh_finance_core::journal::ERASED;
 use stockmesh_proto::common::v1::{HoldReason, OrderHold, PaymentTerms};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    BankLineMatched, BankLineUnmatched, BankPartKind, BankRule, BankRuleSet, CustomerDetails, CustomerDetailsSet,
-    JournalPrepared, OrderHeld, PayoutLine, PayoutLineKind, VoucherLineKind, VoucherRecorded,
+    BankLineMatched, BankLineUnmatched, BankPartKind, BankRule, BankRuleSet, CashMoved, CashReason, CustomerDetails,
+    CustomerDetailsSet, ErasedBody, ErasedJournalEntry, JournalPrepared, OrderHeld, PayoutLine, PayoutLineKind,
+    VoucherLineKind, VoucherRecorded,
 };
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
@@ -195,9 +198,14 @@ fn an_entry_that_arrived_sealed_verifies_until_it_is_changed_under_a_new_seal() 
     let mut keeper = Keeper::new(dir.path(), Settings::default());
     // Nothing is posted from it, so only the signature can tell a change.
     let hold = Some(OrderHold { reason: HoldReason::Review.into(), ..OrderHold::default() });
-    keeper.send_sealed("coordinator/1", Fact::OrderHeld(OrderHeld { order_id: "O1".into(), hold }), "2026-01-02");
+    keeper.send_sealed(
+        "coordinator/1",
+        Fact::OrderHeld(OrderHeld { order_id: "O1".into(), hold }),
+        "2026-01-02",
+        |_| {},
+    );
     keeper.send("node/dc-1", received("R1", "A", 100, 5_000), "2026-01-03");
-    keeper.send_sealed("node/dc-1", received("R2", "A", 1, 50), "2026-01-03");
+    keeper.send_sealed("node/dc-1", received("R2", "A", 1, 50), "2026-01-03", |_| {});
     keeper.send("coordinator/1", registered("dc-1", "uk"), "2026-01-03");
     keeper.end();
     let reader = open_reader(dir.path()).unwrap();
@@ -214,4 +222,34 @@ fn an_entry_that_arrived_sealed_verifies_until_it_is_changed_under_a_new_seal() 
     let file = Connection::open(dir.path().join(FILE_NAME)).unwrap();
     file.execute("UPDATE archive SET bodies = ?1 WHERE id = 1", [bodies]).unwrap();
     assert!(verified().findings[0].detail.contains("changed under its hash"));
+}
+
+#[test]
+fn an_erased_journal_text_that_arrives_sealed_keeps_its_hash() {
+    let booked = |erase: &dyn Fn(&mut Vec<u8>)| {
+        let dir = tempfile::tempdir().unwrap();
+        let mut keeper = Keeper::new(dir.path(), Settings::default());
+        keeper.send("coordinator/1", registered("dc-1", "uk"), "2026-01-02");
+        let cash = CashMoved {
+            movement_id: "M1".into(),
+            drawer: "till-1".into(),
+            amount_minor: -500,
+            currency_code: "GBP".into(),
+            reason: CashReason::Other.into(),
+            note: "for Erin".into(),
+            ..CashMoved::default()
+        };
+        keeper.send_sealed("node/dc-1", Fact::CashMoved(cash), "2026-01-03", erase);
+        keeper.end();
+        open_reader(dir.path()).unwrap().entries(0, 1, &EntryFilter::default()).unwrap().rows.remove(0)
+    };
+    let typed = booked(&|_| {});
+    let erased = booked(&|body| {
+        let name = body.windows(4).position(|bytes| bytes == b"Erin").unwrap();
+        body[name..name + 4].fill(b'*');
+        let (hash, erased_hash) = (typed.hash.0.to_vec(), typed.erased_hash(&ChainHash::START).0.to_vec());
+        let journal = vec![ErasedJournalEntry { number: 1, hash, erased_hash, ..ErasedJournalEntry::default() }];
+        body.extend(ErasedBody { journal, seal: Vec::new() }.encode_to_vec());
+    });
+    assert_eq!((erased.description.as_str(), erased.hash), (ERASED, typed.hash));
 }

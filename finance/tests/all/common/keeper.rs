@@ -61,13 +61,19 @@ impl Keeper {
         self.send_at(participant, fact, day(business_date).days() * DAY_MS + DAY_MS / 2);
     }
 
-    /// A fact that its source has sealed.
-    pub fn send_sealed(&mut self, participant: &str, fact: Fact, business_date: &str) {
+    /// A fact that its source has sealed, after `erase` changed its body.
+    pub fn send_sealed(
+        &mut self,
+        participant: &str,
+        fact: Fact,
+        business_date: &str,
+        erase: impl FnOnce(&mut Vec<u8>),
+    ) {
         let heads = self.chains.heads().clone();
         self.send(participant, fact, business_date);
         let (feed, entry) = self.waiting.get_mut().last_mut().unwrap();
         let previous = heads.get(&*feed).map_or(ChainHash::START, |head| head.hash);
-        entry.body = sealed(&previous, feed, entry.seq, &entry.body, |_| {}).into();
+        entry.body = sealed(&previous, feed, entry.seq, &entry.body, erase).into();
     }
 
     pub fn send_at(&mut self, participant: &str, mut fact: Fact, time_ms: i64) {
