@@ -62,7 +62,7 @@ impl ScrubJob {
     }
 }
 
-/// An entry without the words that its exception or closed order no longer has; `None`: it has none. An evicted exception has none left, and no
+/// An entry without the words that its exception or hold no longer has; `None`: it has none. An evicted exception has none left, and no
 /// erasure would find it.
 fn without_erased_words(body: &[u8], state: &SharedState) -> Option<Vec<u8>> {
     let known = |id: &str| id.parse().ok().and_then(|number| state.read().exception(number)).unwrap_or_default();
@@ -75,9 +75,13 @@ fn without_erased_words(body: &[u8], state: &SharedState) -> Option<Vec<u8>> {
             let first = fact.description.find(REOPENED)?;
             fact.description.split_off(first)
         }
-        // A restored group takes an open order's holds from finance's copy.
-        Fact::OrderHeld(fact) if !state.read().is_order_open(&fact.order_id) => {
-            std::mem::take(&mut fact.hold.as_mut()?.note)
+        // Only the note goes, because a restored group takes its holds from finance's copy.
+        Fact::OrderHeld(fact) => {
+            let hold = fact.hold.as_mut()?;
+            if state.read().hold_note(&fact.order_id, hold.reason) == Some(hold.note.as_str()) {
+                return None;
+            }
+            std::mem::take(&mut hold.note)
         }
         _ => return None,
     };

@@ -58,10 +58,10 @@ impl State {
         self.order_at(self.orders.by_id(id.as_str())?)
     }
 
-    /// Whether an order has units that neither shipped nor were cancelled.
+    /// The note of an order's hold for a reason; `None`: it has no such hold.
     #[must_use]
-    pub fn is_order_open(&self, id: &str) -> bool {
-        self.orders.by_id(id).is_some_and(|order| !self.is_over(order))
+    pub fn hold_note(&self, order_id: &str, reason: i32) -> Option<&str> {
+        self.holds.get(self.orders.by_id(order_id)?, reason).map(|hold| &*hold.note)
     }
 
     /// An order in its current state, by the dense index that answers use.

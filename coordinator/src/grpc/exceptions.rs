@@ -47,8 +47,11 @@ fn check_reopen(message: &ReopenExceptionRequest) -> Result<RequestId, Reject> {
 }
 
 fn check_erase(message: &EraseNotesRequest) -> Result<RequestId, Reject> {
-    if message.exception_numbers.len() + message.refund_ids.len() > MAX_ERASED {
-        return Err(Reject::new(Reason::TooManyLines, format!("name at most {MAX_ERASED} exceptions and refunds")));
+    if message.exception_numbers.len() + message.refund_ids.len() + message.holds.len() > MAX_ERASED {
+        return Err(Reject::new(
+            Reason::TooManyLines,
+            format!("name at most {MAX_ERASED} exceptions, refunds and holds"),
+        ));
     }
     validate::document_request(&message.request_id)
 }
@@ -156,6 +159,7 @@ impl ExceptionService for Exceptions {
             |message| command::Kind::EraseNotes(EraseNotes {
                 exception_numbers: message.exception_numbers.clone(),
                 refund_ids: message.refund_ids.clone(),
+                holds: message.holds.clone(),
             }),
             Answer::NotesErased { .. } => EraseNotesResponse {}
         )

@@ -368,6 +368,9 @@ class Scene:
 
     def hold_at_the_coordinator(self) -> None:
         """The note enters the Raft log, and the feeds to finance and the desk, which reach their files with the scrub at the latest."""
+        self.order("N-1", {"name": "Noor Haddad", "email": "noor@kept.example", "address": HOME | {"lines": ["3 Kept Street"]}}, "Ask first")
+        hold = json.dumps({"order_id": "N-1", "reason": "fraud", "note": "Paid with the card of Erin Zabriskie"})
+        self.shop.service("coordinator-1", "call", "OrderHoldService/HoldOrder", "--json", hold)
         self.order("E-3", ERIN, "Ask first")
         hold = json.dumps({"order_id": "E-3", "reason": "fraud", "note": "Erin Zabriskie disowns it"})
         self.shop.service("coordinator-1", "call", "OrderHoldService/HoldOrder", "--json", hold)
@@ -397,6 +400,8 @@ class Scene:
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody), seconds=180)
         expect("[erased]" in self.owner.open(f"/orders/{OTHERS_ORDER}"), "the note on another customer's order is gone")
+        # Refused unless the hold has outlasted its note.
+        self.owner.call("OrderHoldService/LiftHold", {"order_id": "N-1", "reason": "fraud"})
         eventually("the coordinator's own words", lambda: self.places(STRAIGHT.lower()), seconds=180)
         expect(all("[erased]" in text for text in self.exported_cash_notes()), "an export keeps the cash note")
         eventually("the copy of the log of pages", self.pages_only_in_the_copy)

@@ -1,6 +1,6 @@
-//! `EraseNotes`: erases the words that people typed on exceptions and rejected refunds.
+//! `EraseNotes`: erases the words that people typed on exceptions, rejected refunds and holds.
 //!
-//! The state has no other free text about a closed order: holds end with their order, and evicted records have only ids, codes and amounts.
+//! The state has no other free text about an order: evicted records have only ids, codes and amounts.
 //! Must not know: whose words they are.
 
 use stockmesh_proto::coordinator::v1::PendingRefund;
@@ -11,7 +11,7 @@ use crate::answer::Answer;
 
 impl Tx<'_> {
     pub(super) fn erase_notes(&mut self, command: &EraseNotes) -> Result<Answer, Stop> {
-        let EraseNotes { exception_numbers, refund_ids } = command;
+        let EraseNotes { exception_numbers, refund_ids, holds } = command;
         let supply = &mut self.state.supply;
         let mut erased = 0_u32;
         for number in exception_numbers {
@@ -23,6 +23,10 @@ impl Tx<'_> {
             let refund = PendingRefund { note: String::new(), ..known.clone() };
             supply.pending_refunds.put(number, refund);
             erased += 1;
+        }
+        for hold in holds {
+            let order = self.state.orders.by_id(&hold.order_id);
+            erased += u32::from(order.is_some_and(|order| self.state.holds.erase_note(order, hold.reason)));
         }
         Ok(Answer::NotesErased { erased })
     }

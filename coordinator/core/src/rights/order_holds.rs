@@ -161,6 +161,11 @@ impl OrderHolds {
         self.holds.insert((order, reason), hold);
     }
 
+    /// Erases a hold's note. Returns whether it had one.
+    pub fn erase_note(&mut self, order: u32, reason: i32) -> bool {
+        self.holds.get_mut(&(order, reason)).is_some_and(|hold| !std::mem::take(&mut hold.note).is_empty())
+    }
+
     /// Ends a hold.
     pub fn lift(&mut self, order: u32, reason: i32) {
         self.holds.remove(&(order, reason));

@@ -39,7 +39,7 @@ fn erased_notes_are_in_no_snapshot() {
     assert!(has_erin(&world.state));
 
     let refund_ids = vec!["gone".to_owned(), "unknown".to_owned()];
-    let erase = Kind::EraseNotes(log::EraseNotes { exception_numbers: vec![1, 2, 99], refund_ids });
+    let erase = Kind::EraseNotes(log::EraseNotes { exception_numbers: vec![1, 2, 99], refund_ids, holds: Vec::new() });
     assert_eq!(required_feature_level(&erase), 7);
     assert_eq!(world.write(erase.clone()), Ok(Answer::NotesErased { erased: 3 }));
     assert_eq!(world.write(erase), Ok(Answer::NotesErased { erased: 0 }));

@@ -23,9 +23,9 @@ fn files_with(path: &Path, word: &str) -> Vec<PathBuf> {
     has_word.then(|| path.to_owned()).into_iter().collect()
 }
 
-/// A replica with "Erin" in its log, a snapshot and two feeds, but no longer in its state.
-fn erased(folder: &Path) -> Replica {
-    let mut replica = Replica::begin(folder, stockmesh_proto::FEATURE_LEVEL);
+/// A replica with "Erin" in a resolution, and in the note of a lifted hold.
+fn noted(folder: &Path, level: u32) -> Replica {
+    let mut replica = Replica::begin(folder, level);
     replica.commit(Kind::AddDesk(raft_log::AddDesk { destination: "desk/main".into() }));
     let (kind, place, costs) = (wire::NodeKind::Store.into(), order(0).ship_to, Some(NodeCosts::default()));
     let node = Some(Node { node: "n".into(), kind, place, legal_entity: "UK".into(), costs, ..Node::default() });
@@ -46,7 +46,13 @@ fn erased(folder: &Path) -> Replica {
         let cursor = replica.opened.machine.state().read().feed_head(&destination).map(|feed| feed.head.to_wire());
         replica.commit(Kind::AcknowledgeFeed(raft_log::AcknowledgeFeed { destination, cursor }));
     }
-    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![1], refund_ids: Vec::new() }));
+    replica
+}
+
+/// A replica with "Erin" in its log, a snapshot and two feeds, but no longer in its state.
+fn erased(folder: &Path) -> Replica {
+    let mut replica = noted(folder, stockmesh_proto::FEATURE_LEVEL);
+    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![1], ..Default::default() }));
     replica
 }
 
@@ -132,7 +138,7 @@ fn a_scrub_takes_only_erased_words_out_of_a_desks_feed() {
         let resolve = raft_log::ResolveException { exception_number: number + 1, resolution: resolution.into() };
         replica.commit(Kind::ResolveException(resolve));
     }
-    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![2], refund_ids: Vec::new() }));
+    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![2], ..Default::default() }));
     let mut expected = told_to_desk(&replica);
     assert!(expected[1] == "rang Erin" && expected[2].ends_with("Erin rang") && expected.len() == 6, "{expected:?}");
     (expected[1], expected[2]) = (String::new(), expected[0].clone());
@@ -140,17 +146,37 @@ fn a_scrub_takes_only_erased_words_out_of_a_desks_feed() {
     assert_eq!(told_to_desk(&replica), expected);
 }
 
+/// How many files of the feeds to the desk and to finance have the words.
+fn in_feeds(folder: &Path, words: &str) -> [usize; 2] {
+    ["outbox/desk.main", "outbox/finance.main"].map(|name| files_with(&folder.join(name), words).len())
+}
+
 #[test]
-fn a_holds_note_leaves_the_feeds_once_its_order_is_closed() {
+fn a_holds_note_leaves_the_feeds_once_it_is_erased_or_its_hold_has_ended() {
     let folder = tempfile::tempdir().unwrap();
     let mut replica = erased(folder.path());
+    let [fraud, address] = [wire::HoldReason::Fraud, wire::HoldReason::Address].map(i32::from);
+    for (reason, note) in [(fraud, "card of Erin"), (address, "ask Annabel")] {
+        let hold = raft_log::HoldOrder { order_id: "O0".into(), reason, note: note.into(), only_note: false };
+        replica.commit(Kind::HoldOrder(hold));
+    }
+    let holds = ["O0", "unknown"].map(|id| wire::OrderHoldKey { order_id: id.into(), reason: fraud }).into();
+    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { holds, ..Default::default() }));
     finish(begin_scrub(&replica));
-    let feeds = ["outbox/desk.main", "outbox/finance.main"];
-    assert_eq!(feeds.map(|name| files_with(&folder.path().join(name), "ask Erin").len()), [1; 2]);
+    assert_eq!(replica.opened.machine.state().read().hold_note("O0", fraud), Some(""), "the hold stays");
+    assert_eq!((files_with(folder.path(), "Erin"), in_feeds(folder.path(), "Annabel")), (Vec::new(), [1; 2]));
     let told = told_to_desk(&replica);
     replica.commit(Kind::CancelOrder(raft_log::CancelOrder { order_id: "O0".into(), lines: Vec::new() }));
     finish(begin_scrub(&replica));
-    assert_eq!((files_with(folder.path(), "Erin"), told_to_desk(&replica)), (Vec::new(), told));
+    assert_eq!((files_with(folder.path(), "Annabel"), told_to_desk(&replica)), (Vec::new(), told));
+}
+
+#[test]
+fn below_level_7_a_scrub_seals_no_entry() {
+    let folder = tempfile::tempdir().unwrap();
+    let replica = noted(folder.path(), 6);
+    finish(begin_scrub(&replica));
+    assert_eq!(in_feeds(folder.path(), "ask Erin"), [1; 2]);
 }
 
 #[test]

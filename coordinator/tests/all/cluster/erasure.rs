@@ -64,7 +64,7 @@ async fn erased_words_leave_every_replica_while_orders_go_on_and_an_earlier_back
     let late = if group.leader().await == 0 { 1 } else { 0 };
     group.stop(late, Stop::AtOnce).await;
     let request =
-        &EraseNotesRequest { request_id: new_request_id(), exception_numbers: vec![number], refund_ids: Vec::new() };
+        &EraseNotesRequest { request_id: new_request_id(), exception_numbers: vec![number], ..Default::default() };
     let erase = |channel| async move { ExceptionServiceClient::new(channel).erase_notes(request.clone()).await };
     until_known(&client, erase).await.unwrap();
     let (begun, mut orders) = (Instant::now(), 0);

@@ -11,13 +11,16 @@ use std::time::Duration;
 use desk_base::order_facts::{self, remarks};
 use kit::Desk;
 use kit::jobs::{Cause, Next, Pace, Queue, Task};
-use kit::store::{Connection, StoreError, params};
+use kit::store::{Connection, StoreError};
 use kit::web::service_client::{ServiceClient, ask, refusal};
 use stockmesh_desk_core::about::about;
+use stockmesh_proto::common::v1::OrderHoldKey;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    EraseNotesRequest, ListExceptionsRequest, ListPendingRefundsRequest, NetworkException, PendingRefundState,
+    EraseNotesRequest, ListExceptionsRequest, ListHeldOrdersRequest, ListPendingRefundsRequest, NetworkException,
+    PendingRefundState,
 };
 use stockmesh_proto::feed::v1::ExceptionRaised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -28,13 +31,15 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::exception::REOPENED;
 use stockmesh_types::{Backoff, Principal, PrincipalKind, Reason, Reject, Role, RoleGrant, mention};
 
-use super::{erased, guests};
+use super::erased;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 const RETRY: Backoff = Backoff::doubling(2_000, 600_000);
 const PAUSE_MS: i64 = 600_000;
 /// Records of a page, and so the most of one `EraseNotes`.
 const PAGE: i32 = 1_000;
+/// Orders of a page. Each may have a hold for every reason.
+const HELD_PAGE: i32 = PAGE / 10;
 
 /// Its payload: the hashes of erased people's details.
 pub(super) fn queue() -> Queue<BTreeSet<u64>> {
@@ -55,7 +60,7 @@ async fn search(desk: Arc<Desk>, mentions: BTreeSet<u64>) -> Result<Next, Cause>
     let mut done = erase_all(&desk, Arc::new(mentions)).await;
     // Ended holds' notes are only in old files, and any `EraseNotes` starts a scrub. One serves all the searches that retention queues.
     if done.is_ok() && is_last {
-        done = send(&desk, Vec::new(), Vec::new()).await;
+        done = send(&desk, EraseNotesRequest::default()).await;
     }
     // The hourly step reports why the coordinator can't do it.
     Ok(done.map_or_else(|_| Next::At(now_ms() + PAUSE_MS), |()| Next::Done))
@@ -88,7 +93,7 @@ async fn erase_all(desk: &Arc<Desk>, mentions: Arc<BTreeSet<u64>>) -> Result<(),
         let mut numbers: BTreeSet<u64> = exceptions.iter().filter(names_them).map(|one| one.exception_number).collect();
         let read = move |connection: &Connection| Ok(due_exceptions(connection, &exceptions)?);
         numbers.extend(desk.readers.read(read).await?);
-        erase(desk, Vec::from_iter(numbers), Vec::new()).await?;
+        erase(desk, EraseNotesRequest { exception_numbers: Vec::from_iter(numbers), ..Default::default() }).await?;
     }
     let mut next = Some(String::new());
     while let Some(page_token) = next {
@@ -100,15 +105,29 @@ async fn erase_all(desk: &Arc<Desk>, mentions: Arc<BTreeSet<u64>>) -> Result<(),
         let read = move |connection: &Connection| {
             let mut ids = Vec::new();
             for refund in refunds {
-                let is_theirs = remarks::is_plain(&refund.note) && is_erased(connection, &refund.order_id)?;
+                let is_theirs = remarks::is_plain(&refund.note) && erased::has_order(connection, &refund.order_id)?;
                 if is_theirs || mention::is_in(&refund.note, &mentions) {
                     ids.push(refund.refund_id);
                 }
             }
             Ok(ids)
         };
-        let ids = desk.readers.read(read).await?;
-        erase(desk, Vec::new(), ids).await?;
+        let refund_ids = desk.readers.read(read).await?;
+        erase(desk, EraseNotesRequest { refund_ids, ..Default::default() }).await?;
+    }
+    // An erased person's own orders are closed, and so have no holds.
+    let mut next = (!mentions.is_empty()).then(String::new);
+    while let Some(page_token) = next {
+        let request = ListHeldOrdersRequest { page_size: HELD_PAGE, page_token, ..Default::default() };
+        let page = ask!(client, coordinator, OrderHoldServiceClient::list_held_orders, request).await?;
+        next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        let mut holds = Vec::new();
+        for status in page.orders {
+            let order_id = status.order.unwrap_or_default().order_id;
+            let theirs = status.holds.iter().filter(|hold| mention::is_in(&hold.note, &mentions));
+            holds.extend(theirs.map(|hold| OrderHoldKey { order_id: order_id.clone(), reason: hold.reason }));
+        }
+        erase(desk, EraseNotesRequest { holds, ..Default::default() }).await?;
     }
     Ok(())
 }
@@ -123,7 +142,7 @@ fn due_exceptions(connection: &Connection, exceptions: &[NetworkException]) -> R
         // As its node's fact: the coordinator's exceptions name a node's returns too.
         if let Some(subject) = about(&format!("node/{}", one.node), &raised)
             && let Some(order_id) = order_facts::order_of(connection, subject.of)?
-            && is_erased(connection, &order_id)?
+            && erased::has_order(connection, &order_id)?
         {
             numbers.push(one.exception_number);
         }
@@ -131,25 +150,15 @@ fn due_exceptions(connection: &Connection, exceptions: &[NetworkException]) -> R
     Ok(numbers)
 }
 
-/// Whether an order's customer or guest was erased after it was placed.
-fn is_erased(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
-    let Some(customer) = order_facts::customer_of(connection, order_id)? else { return Ok(false) };
-    let guest = format!("{}{order_id}", guests::LISTED);
-    let sql = "SELECT 1 FROM action INDEXED BY action_by_subject WHERE subject = ?1 AND action = ?2 \
-               AND time_ms >= (SELECT placed_ms FROM placed_order WHERE order_id = ?3)";
-    Ok(connection.exists(sql, params![customer, erased::ACTION, order_id])?
-        || connection.exists(sql, params![guest, erased::ACTION, order_id])?)
-}
-
-async fn erase(desk: &Desk, exception_numbers: Vec<u64>, refund_ids: Vec<String>) -> Result<(), Reject> {
-    if exception_numbers.is_empty() && refund_ids.is_empty() {
+async fn erase(desk: &Desk, records: EraseNotesRequest) -> Result<(), Reject> {
+    if records == EraseNotesRequest::default() {
         return Ok(());
     }
-    send(desk, exception_numbers, refund_ids).await
+    send(desk, records).await
 }
 
-async fn send(desk: &Desk, exception_numbers: Vec<u64>, refund_ids: Vec<String>) -> Result<(), Reject> {
-    let request = &EraseNotesRequest { request_id: new_request_id(), exception_numbers, refund_ids };
+async fn send(desk: &Desk, records: EraseNotesRequest) -> Result<(), Reject> {
+    let request = &EraseNotesRequest { request_id: new_request_id(), ..records };
     let call = |channel| async move { ExceptionServiceClient::new(channel).erase_notes(request.clone()).await };
     desk.coordinator.call(call).await.map(drop).map_err(|status| refusal(&status))
 }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use desk_base::order_facts;
 use kit::store::lists::{ListError, append, read};
-use kit::store::{Connection, Stop, audit};
+use kit::store::{Connection, Stop, StoreError, audit, params};
 use stockmesh_types::Principal;
 
 use super::changes::{self, was_erased};
@@ -37,6 +38,27 @@ pub fn erase_for_good(
         }
     }
     Ok(gone)
+}
+
+/// Whether an order's customer or guest was erased after it was placed.
+pub(super) fn has_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
+    let Some(customer) = order_facts::customer_of(connection, order_id)? else { return Ok(false) };
+    let guest = format!("{}{order_id}", super::guests::LISTED);
+    let sql = "SELECT 1 FROM action INDEXED BY action_by_subject WHERE subject = ?1 AND action = ?2 \
+               AND time_ms >= (SELECT placed_ms FROM placed_order WHERE order_id = ?3)";
+    Ok(connection.exists(sql, params![customer, ACTION, order_id])?
+        || connection.exists(sql, params![guest, ACTION, order_id])?)
+}
+
+/// Whether the customer of a till's sale, given as `node/id`, was erased after it.
+pub(super) fn has_sale(connection: &Connection, sale: &str) -> Result<bool, StoreError> {
+    let Some((node, id)) = sale.split_once('/') else { return Ok(false) };
+    let sql = "SELECT customer, time_ms FROM till_receipt WHERE node = ?1 AND id = ?2 AND is_refund = 0";
+    let sold: Option<(String, i64)> =
+        connection.optional_with(sql, params![node, id], |row| Ok((row.get("customer")?, row.get("time_ms")?)))?;
+    let Some((customer, sold_ms)) = sold else { return Ok(false) };
+    let sql = "SELECT 1 FROM action INDEXED BY action_by_subject WHERE subject = ?1 AND action = ?2 AND time_ms >= ?3";
+    connection.exists(sql, params![customer, ACTION, sold_ms])
 }
 
 /// Each customer's latest erasure. A customer may have come back and been erased again.

@@ -1,17 +1,20 @@
 //! Takes in the words that were typed at sites. The desk's copy counts: a site takes it in place of its own.
 //!
 //! A site that was offline may send words about somebody who has been erased since. So the hashes of an erasure wait for each site.
+//! Words on an erased person's own order or sale need no hashes.
 
 use std::collections::BTreeSet;
 
+use desk_base::order_facts;
 use kit::Desk;
 use kit::store::{Connection, StoreError, columns, params, to_json};
+use stockmesh_desk_core::about::Of;
 use stockmesh_proto::desk::v1::SiteNote;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::notes::{AT_ONCE, ERASED, PREFIX, references};
 use stockmesh_types::{DAY_MS, Reason, Reject, mention};
 
-use super::{changes, traces};
+use super::{changes, erased, traces};
 
 pub(super) const MIGRATION: &str = "
 -- Hashes of erased people's details, until a site has sent all its notes.
@@ -36,17 +39,30 @@ pub(super) fn await_sites(connection: &Connection, mentions: &BTreeSet<u64>) -> 
     nodes.into_iter().try_for_each(|node| connection.insert("late_erasure", columns! { node, mentions, time_ms }))
 }
 
+/// The order of an exception, which a site gives as `node/exception/id`. Any other subject stays.
+fn filed_under(connection: &Connection, subject: &str) -> Result<String, StoreError> {
+    let Some((node, id)) = subject.split_once("/exception/") else { return Ok(subject.to_owned()) };
+    let order = order_facts::order_of(connection, Of::Document(format!("node/{node} exception {id}")))?;
+    Ok(order.unwrap_or_else(|| subject.to_owned()))
+}
+
 fn store(connection: &Connection, node: &str, notes: &[SiteNote]) -> Result<(), StoreError> {
-    let (_, (mut erased, ..)) = traces::waiting(connection)?;
+    let (_, (mut mentions, ..)) = traces::waiting(connection)?;
     connection.each("SELECT mentions FROM late_erasure WHERE node = ?1", params![node], |row| {
-        erased.extend(row.json::<Vec<u64>>("mentions")?);
+        mentions.extend(row.json::<Vec<u64>>("mentions")?);
         Ok(())
     })?;
     let mut added = 0;
     for SiteNote { reference, subject, text } in notes.iter().filter(|note| !note.text.is_empty()) {
-        let text = if mention::is_in(text, &erased) { ERASED } else { text.as_str() };
+        let subject = filed_under(connection, subject)?;
+        let is_theirs = erased::has_order(connection, &subject)? || erased::has_sale(connection, &subject)?;
+        let text = if is_theirs || mention::is_in(text, &mentions) { ERASED } else { text.as_str() };
         let sql = "INSERT INTO remark (reference, order_id, text) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        added += connection.execute_count(sql, params![reference, subject, text])?;
+        let new = connection.execute_count(sql, params![reference, subject, text])?;
+        if is_theirs && new > 0 {
+            traces::erase_words(connection, &subject)?;
+        }
+        added += new;
     }
     if added > 0 {
         // A desk that goes back in time then lacks the site's position, so the site sends its notes again.
@@ -83,9 +99,34 @@ pub async fn exchange(desk: &Desk, node: String, notes: Vec<SiteNote>) -> Result
 
 #[cfg(test)]
 mod tests {
-    use kit::store::Store;
+    use kit::store::{Store, audit};
+    use stockmesh_types::Principal;
 
     use super::*;
+
+    #[test]
+    fn words_on_an_erased_persons_orders_and_sales_are_erased_without_their_details() {
+        let dir = tempfile::tempdir().unwrap();
+        let desk = Store::open_file(dir.path(), "main", crate::CAPABILITIES).unwrap();
+        let connection = desk.connection();
+        let rows = "INSERT INTO placed_order (order_id, placed_ms, channel, customer) \
+                    VALUES ('O-1', 10, '', 'erin'), ('O-2', 10, '', 'ann'), ('O-3', 30, '', 'erin'); \
+                    INSERT INTO order_document VALUES ('node/york exception X-1', 'O-1')";
+        connection.execute_batch(rows).unwrap();
+        let sql = "INSERT INTO till_receipt VALUES ('york', ?1, 0, '', 10, 'york', ?1, ?2, 1, ?3, 'is ill')";
+        for (id, customer) in [("S-1", "erin"), ("S-2", "ann")] {
+            connection.execute(sql, params![id, customer, Vec::<u8>::new()]).unwrap();
+        }
+        audit::record_at(connection, 20, &Principal::insecure(), erased::ACTION, "erin").unwrap();
+        let subjects = ["O-1", "york/exception/X-1", "york/S-1", "O-2", "O-3", "york/S-2"];
+        for (id, subject) in subjects.into_iter().enumerate() {
+            let note = SiteNote { reference: format!("{PREFIX}{id}"), subject: subject.into(), text: "is ill".into() };
+            store(connection, "york", &[note]).unwrap();
+        }
+        let texts = |sql: &str| connection.all::<String, _>(sql, params![]).unwrap();
+        assert_eq!(texts("SELECT text FROM remark ORDER BY reference"), ["", "", "", "is ill", "is ill", "is ill"]);
+        assert_eq!(texts("SELECT void_reason FROM till_receipt ORDER BY id"), [ERASED, "is ill"]);
+    }
 
     #[test]
     fn words_that_an_offline_site_sends_after_an_erasure_are_erased() {

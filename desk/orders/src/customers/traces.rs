@@ -12,8 +12,11 @@ use kit::jobs::{Cause, Next, Queue, Task};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError, lists, params, scrub_wal};
 use kit::{Desk, StartError};
+use prost::Message as _;
 use stockmesh_desk_core::customers::has_other_name;
+use stockmesh_office_proto::v1::TillReceipt;
 use stockmesh_proto::desk::v1::CustomerDetails;
+use stockmesh_service::notes::ERASED;
 use stockmesh_types::{Backoff, mention};
 
 use super::{changes, coordinator_notes, guests, search, site_notes, tables, typed_words};
@@ -80,6 +83,26 @@ fn address_hash(keys: &Keys, address: &str) -> Vec<u8> {
 
 pub(super) fn tell_sites(connection: &Connection, erased_notes: &[String]) -> Result<(), StoreError> {
     erased_notes.iter().try_for_each(|reference| changes::add(connection, reference))
+}
+
+/// Erases the typed words on an order, or on a till's sale that is given as `node/id`.
+pub(super) fn erase_words(connection: &Connection, subject: &str) -> Result<(), StoreError> {
+    tell_sites(connection, &remarks::erase(connection, subject)?)?;
+    scrub_wal();
+    // Receipts of release 0.3.0 have the words themselves.
+    let Some((node, sale)) = subject.split_once('/') else { return Ok(()) };
+    let sql = "SELECT body FROM till_receipt INDEXED BY till_receipt_by_sale WHERE sale_node = ?1 AND sale_id = ?2";
+    for mut receipt in connection.all_with(sql, params![node, sale], |row| row.message::<TillReceipt>("body"))? {
+        let details = receipt.refund.as_mut().and_then(|refund| refund.details.as_mut());
+        if let Some(details) = details.filter(|details| remarks::is_plain(&details.override_reason)) {
+            ERASED.clone_into(&mut details.override_reason);
+            let sql = "UPDATE till_receipt SET body = ?3 WHERE node = ?1 AND id = ?2 AND is_refund = 1";
+            connection.execute(sql, params![receipt.node, receipt.id, receipt.encode_to_vec()])?;
+        }
+    }
+    let sql =
+        "UPDATE till_receipt SET void_reason = ?3 WHERE node = ?1 AND id = ?2 AND is_refund = 0 AND void_reason <> ''";
+    connection.execute(sql, params![node, sale, ERASED])
 }
 
 pub(super) fn task(desk: &Arc<Desk>) -> Task {
@@ -176,7 +199,7 @@ pub(crate) fn of_customers(connection: &Connection, keys: &Keys, customers: &[St
         orders.extend(order_facts::of_customer(connection, &named)?);
         let sql = "SELECT node || '/' || id FROM till_receipt WHERE customer = ?1";
         for sale in connection.all::<String, _>(sql, params![named])? {
-            tell_sites(connection, &remarks::erase(connection, &sale)?)?;
+            erase_words(connection, &sale)?;
         }
     }
     erase(connection, keys, &orders, customers, None)

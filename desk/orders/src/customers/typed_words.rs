@@ -43,6 +43,7 @@ const PLACES: &[Place] = &[
     ("item_change", "body", Message("stockmesh.office.v1.ProductChange", &[])),
     ("price_change", "details", Message("stockmesh.desk.v1.PriceChange", &[])),
     ("price_change", "request", Message("stockmesh.desk.v1.ChangePricesRequest", &[])),
+    ("price_hold", "note", Text),
     ("price_override", "details", Message("stockmesh.desk.v1.ReportedOverride", &[])),
     ("promotion", "body", Message("stockmesh.office.v1.PromotionRecord", &[])),
     ("planning_override", "reason", Text),
