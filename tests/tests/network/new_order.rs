@@ -7,9 +7,11 @@ use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
 use stockmesh_proto::prices::order_total_minor;
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::TAX_RATES;
+use stockmesh_types::PrincipalKind;
 
 use crate::checkout::{PLACE, Shop, order_of};
 use crate::customers::ask;
+use crate::desk::Desk;
 use crate::signed_in::sign_in;
 use crate::world::{STORE_RESERVE, World, eventually};
 
@@ -203,4 +205,24 @@ async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
     })
     .await;
     assert!(is_held("DESK").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_delivery_charge_in_an_order_file_is_checked_only_if_the_list_is_binding() {
+    const FILE: &str = "Name,Email,Financial Status,Fulfillment Status,Currency,Subtotal,Shipping,Taxes,Total,Discount Amount,Created at,\
+                        Lineitem quantity,Lineitem name,Lineitem price,Lineitem sku,Shipping Country\n\
+                        #1,kim@example.com,paid,,GBP,12.00,0,0,12.00,0,2025-06-01 10:00:00 +0000,1,Mug,12.00,MUG-1,GB\n";
+    for is_binding in [false, true] {
+        let shop = if is_binding { Shop::open("").await } else { Shop::stock(World::start_with_desk().await).await };
+        post(&shop.world, &shop.mia, "/prices/delivery", "currency=GBP&price=4.95&free_from=&do=save").await;
+        let file = shop.world.network.dir().join("orders.csv");
+        std::fs::write(&file, FILE).unwrap();
+        let uploader = Desk::of(&shop.world).joined_by(PrincipalKind::User, "una", "customer-service");
+        uploader.office(&["import", file.to_str().unwrap(), "--book"]).await;
+        if is_binding {
+            assert!(shop.hold_note("1").await.starts_with("delivery costs 0.00 GBP, listed 4.95 GBP"));
+        } else {
+            assert!(holds(&shop.world, "1").await.is_empty());
+        }
+    }
 }

@@ -266,6 +266,7 @@ async fn place_with(
         reservation_id,
         review_note,
         discount_codes,
+        is_from_file,
     } = request;
     let (order_id, details) = (order.order_id.clone(), customer.unwrap_or_default());
     let given = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
@@ -286,17 +287,21 @@ async fn place_with(
         Ok((noted, order, admitted.is_some(), admitted.unwrap_or_else(|| price_signature.clone())))
     };
     let (noted, order, is_bound, mut price_signature) = desk.writer.run_keyed(&keys, note).await.map_err(refused)?;
-    if !is_bound && price_signature.is_empty() {
+    if is_low && is_from_file {
+        // The coordinator holds an unsigned order only if the list is binding.
+        price_signature.clear();
+    } else if !is_bound && price_signature.is_empty() {
         price_signature = sign_listed(desk, &order).await.map_err(refused)?;
     }
 
     let review = (!review_note.is_empty()).then_some(HoldReason::Review);
+    let low = (is_low && !is_from_file).then_some(HoldReason::Price);
     let message = PlaceOrderRequest {
         order: Some(order),
         price_signature,
         compute_taxes,
         reservation_id,
-        holds: holds.iter().copied().chain(review).chain(is_low.then_some(HoldReason::Price)).map(i32::from).collect(),
+        holds: holds.iter().copied().chain(review).chain(low).map(i32::from).collect(),
         ..PlaceOrderRequest::default()
     };
     let address = address.as_ref().or(noted.known_address.as_ref());

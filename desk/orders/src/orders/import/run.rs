@@ -74,7 +74,7 @@ fn row(shop: ShopOrder, handling: &Handling, channel: &str) -> Row {
         State::Unpaid => (Fate::Unpaid, None),
         State::Wrong(fault) => (Fate::Wrong(fault.to_string()), None),
         State::Open => match conversion::handled(&shop, handling, channel, LogTime(now_ms()).date()) {
-            Ok(request) => (Fate::New, Some(request)),
+            Ok(request) => (Fate::New, Some(PlaceOrderForCustomerRequest { is_from_file: true, ..request })),
             Err(why) => (Fate::Wrong(format!("line {}: {why}", shop.line)), None),
         },
     };
