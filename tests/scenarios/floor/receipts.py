@@ -24,6 +24,7 @@ from tests.support.checks import until, verdict
 from tests.support.driver import Refused, page_options
 from tests.support.handheld import FloorChecks, Hand
 from tests.support.launcher import Shop
+from tests.support.office_staff import OWNER, Session
 
 KICK, CUT = b"\x1bp\x00", b"\x1dVB"
 COMMAND = re.compile(rb"\x1b@|\x1c\.|\x1b[ta!].|\x1d[hwH].|\x1dVB.|\x1dkI.\{B", re.DOTALL)
@@ -198,6 +199,9 @@ class Day:
         self.checks.that(until(lambda: re.search("transfer/.*KETTLE", self.shop.service("node-dc-1", "tasks", "--open"))), "the warehouse sends it")
 
     def delivery(self) -> None:
+        office = Session(self.shop.address.rstrip("/"))
+        office.submit("/sign-in", {"name": OWNER, "password": self.shop.password})
+        office.submit("/prices/delivery", {"currency": "GBP", "price": "4", "free_from": "50", "do": "save"})
         self.go("/order?q=Noor")
         self.hand.tap("Noor Khan")
         self.hand.sees("Pickup here")
@@ -209,6 +213,11 @@ class Day:
             self.hand.type(f"#{field}", text)
         self.hand.tap("Update total")
         self.shows("a delivery has its charge", "£11.20")
+        blank = self.form().replace("charge=4", "charge=")
+        self.has("a blank charge is the delivery price", self.post("/order", blank), 'value="1120"', "Delivery £4.00", without="will be on hold")
+        many = blank.replace("line.TOWEL=1", "line.TOWEL=10")
+        self.has("unless the goods make it free", self.post("/order", many), 'name="total"', without="Delivery £4.00")
+        self.has("a lower one is held", self.post("/order", blank.replace("charge=", "charge=0")), 'value="720"', "will be on hold")
         self.checks.page("order-delivery")
         self.hand.tap("Place order")
         self.shows("and is placed", "POS-1002", "£11.20")

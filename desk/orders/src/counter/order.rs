@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use desk_base::order_facts;
-use desk_catalog::prices;
+use desk_catalog::prices::{self, delivery};
 use kit::keys::hex;
 use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
@@ -28,6 +28,11 @@ const PREFIX: &str = "POS-";
 const MAX_LINES: usize = 200;
 /// Pause and number of the looks for the fact of a new order, which its payment needs next.
 const ARRIVAL: (Duration, u32) = (Duration::from_millis(50), 60);
+
+fn charge(sales_minor: i64) -> Option<OrderCharge> {
+    let price = Some(LinePrice { sales_minor, taxes_inside: true, ..LinePrice::default() });
+    (sales_minor > 0).then_some(OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price })
+}
 
 /// The order without prices, and its recipient.
 async fn draft(
@@ -64,10 +69,7 @@ async fn draft(
     }
     let (country_code, postal_code) = (address.country_code.clone(), address.postal_code.clone());
     order.ship_to = Some(Place { country_code, postal_code, ..Place::default() });
-    if given.delivery_minor > 0 {
-        let price = Some(LinePrice { sales_minor: given.delivery_minor, taxes_inside: true, ..LinePrice::default() });
-        order.charges.push(OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price });
-    }
+    order.charges.extend(charge(given.delivery_minor));
     Ok((order, Some(CustomerDetails { address: Some(address), ..customer.details.unwrap_or_default() })))
 }
 
@@ -85,9 +87,21 @@ pub async fn quote(
     node: &NodeId,
     given: &Option<CounterOrder>,
 ) -> Result<(Entered, GetCounterQuoteResponse), Reject> {
-    let (unpriced, recipient) = draft(client, node, required(given, "order")?).await?;
+    let given = required(given, "order")?;
+    let (mut unpriced, recipient) = draft(client, node, given).await?;
     let mut order = unpriced.clone();
-    let discount_minor = prices::price_order(&client.desk, &mut order, &[]).await?.discount_minor;
+    let mut priced = prices::price_order(&client.desk, &mut order, &[]).await?;
+    let stated = delivery::stated(&client.desk, &order.currency_code).await?;
+    // Whether delivery is free depends on the promotions, and those may then reduce the charge.
+    if !given.is_charge_typed
+        && given.delivery_minor == 0
+        && let Some(due) = charge(stated.due_minor(&order))
+    {
+        unpriced.charges.push(due);
+        order.clone_from(&unpriced);
+        priced = prices::price_order(&client.desk, &mut order, &[]).await?;
+    }
+    let needs_approval = delivery::difference(&client.desk, stated, &order, priced.delivery.as_ref()).is_some();
     let address = recipient.as_ref().and_then(|recipient| recipient.address.clone());
     let request = PlaceOrderForCustomerRequest {
         order: Some(order.clone()),
@@ -111,7 +125,9 @@ pub async fn quote(
         total_minor: answer.owed_minor,
         backordered: backordered.collect(),
         promised_date: answer.sourcing.map(|sourcing| sourcing.delivery_date).unwrap_or_default(),
-        discount_minor,
+        discount_minor: priced.discount_minor,
+        delivery_minor: priced.delivery.map_or(0, |price| price.sales_minor),
+        needs_approval,
     };
     Ok((
         Entered { request, holds: vec![HoldReason::Payment], is_at_list_prices: true, codes: Vec::new(), unpriced },

@@ -121,7 +121,8 @@ impl Draft {
                 let Some(home) = self.customer.address.as_ref().filter(|_| does != "place") else { return Ok(None) };
                 address.clone_from(home);
             }
-            if !form.get("charge").is_empty() {
+            self.order.is_charge_typed = !form.get("charge").is_empty();
+            if self.order.is_charge_typed {
                 self.order.delivery_minor = t.read_money(form.get("charge"), currency)?;
             }
         }
@@ -238,8 +239,10 @@ async fn show(floor: &Floor, person: &Person, form: &Form, is_sent: bool) -> Res
                     p { (r.total) " " (huge(&money(quote.total_minor))) }
                     @if !quote.promised_date.is_empty() { p { (t.n(r.promised, t.day(&quote.promised_date))) } }
                     @else if quote.backordered.is_empty() { p { (r.in_network) } }
+                    @if quote.delivery_minor > 0 { p { (r.delivery_charge) " " (money(quote.delivery_minor)) } }
                     @if quote.discount_minor > 0 { small { (r.discounts) " " (money(quote.discount_minor)) } }
                 }
+                @if quote.needs_approval { p.care { (r.charge_too_low) } }
             }
             (draft.goods(t))
             @if draft.order.customer_id.is_empty() { (draft.choose_customer(t, form)) } @else { (draft.delivery(t, form)) }

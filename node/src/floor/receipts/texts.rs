@@ -116,6 +116,8 @@ area! {
         region: "State or county (optional)", "Region (optional)";
         country: "Country code", "Ländercode";
         charge: "Delivery charge (optional)", "Versandkosten (optional)";
+        charge_too_low: "The charge is below the delivery price. The order will be on hold until the office approves it.",
+            "Die Versandkosten liegen unter dem Versandpreis. Die Bestellung wird angehalten, bis das Büro sie freigibt.";
         promised: "Expected {n}", "Voraussichtlich {n}";
         update: "Update total", "Summe berechnen";
         place_order: "Place order", "Bestellen";
