@@ -18,6 +18,7 @@ pub mod records;
 mod search;
 pub mod site_notes;
 pub(crate) mod tables;
+mod till_words;
 pub(crate) mod traces;
 mod typed_words;
 
@@ -95,6 +96,7 @@ CREATE INDEX customer_by_group ON customer (customer_group);
     "ALTER TABLE recipient ADD COLUMN guest BLOB; -- encrypted as `details`: who ordered; null: the customer as stored",
     site_notes::MIGRATION,
     search::MIGRATION,
+    till_words::MIGRATION,
 ];
 
 impl Capability for Customers {
@@ -276,5 +278,6 @@ pub fn recipient(
 /// A database with the tables of customers and the search index.
 #[cfg(test)]
 fn in_memory() -> Connection {
-    Connection::in_memory(&[&[kit::store::search::MIGRATION][..], MIGRATIONS].concat())
+    let without_jobs = MIGRATIONS.iter().copied().filter(|sql| *sql != till_words::MIGRATION);
+    Connection::in_memory(&Vec::from_iter([kit::store::search::MIGRATION].into_iter().chain(without_jobs)))
 }

@@ -19,7 +19,7 @@ use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_service::notes::ERASED;
 use stockmesh_types::{Backoff, mention};
 
-use super::{changes, coordinator_notes, guests, search, site_notes, tables, typed_words};
+use super::{changes, coordinator_notes, guests, search, site_notes, tables, till_words, typed_words};
 
 /// Statements that erase the texts of one order.
 const OF_ORDER: [&str; 3] = [
@@ -130,6 +130,7 @@ pub(super) fn waiting(connection: &Connection) -> Result<(Vec<String>, Sought), 
 async fn search_all(desk: Arc<Desk>) -> Result<Next, Cause> {
     let (done, all) = desk.readers.read(|connection| Ok(waiting(connection)?)).await?;
     typed_words::erase(&desk, Arc::new(all.0.clone())).await?;
+    till_words::erase(&desk).await?;
     let (shared, hashes) = (Arc::clone(&desk), all.0.clone());
     let has_coordinator = !desk.config.coordinator.is_empty();
     let delete = move || {
