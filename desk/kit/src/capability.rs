@@ -72,6 +72,11 @@ pub trait Capability: Send + Sync {
         Ok(())
     }
 
+    /// Reads what it keeps in memory, after [`Self::recover`] and before this desk serves. Other desks don't wait for it.
+    fn load(&self, _connection: &Connection, _keys: &Keys) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Applies an entry of the [restore log](crate::restore_log) that a restore has lost. It gets those of all capabilities. A refusal skips the entry.
     fn replay(&self, _with: &Replay<'_>, _entry: &Entry) -> Result<(), Stop> {
         Ok(())

@@ -164,6 +164,7 @@ pub(crate) fn open_desk(
     }
     restore_log::recover(store.connection(), config, &keys)?;
     exclusive.map(|transaction| transaction.commit()).transpose()?;
+    capabilities.iter().try_for_each(|capability| capability.load(store.connection(), &keys))?;
     sites.replace(known_sites);
     let (changes, pages_trouble) = (Arc::new(Changes::new(&config.data_dir)), LastFailure::default());
     let capture = (!fleet.is_shared()).then(|| {

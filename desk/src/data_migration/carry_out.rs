@@ -227,6 +227,7 @@ async fn purchase_order(
 
 async fn order(calls: Calls<'_>, order: PlaceOrderForCustomerRequest) -> Result<Done, Reject> {
     let method = "stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer";
+    let order = PlaceOrderForCustomerRequest { is_from_file: true, ..order };
     let _: PlaceOrderForCustomerResponse = calls.ask(method, &order).await?;
     Ok(Done::default())
 }

@@ -176,6 +176,12 @@ fn low_delivery(
     facts: &[stockmesh_desk_core::story::Told],
     placed: Option<&discounts::Placed>,
 ) -> Result<Option<String>, StoreError> {
+    // A charge never changes, so the first decision on it stands.
+    if facts.iter().any(
+        |told| matches!(&told.body.fact, Some(Fact::OrderHoldLifted(lifted)) if lifted.reason() == HoldReason::Price),
+    ) {
+        return Ok(None);
+    }
     let first = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_))));
     let by = first.and_then(|told| told.body.principal.as_ref()).and_then(stockmesh_proto::convert::principal);
     let Some((order, _)) = placement(facts).filter(|_| by.as_ref().is_some_and(is_person)) else { return Ok(None) };

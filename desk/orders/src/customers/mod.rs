@@ -136,6 +136,11 @@ impl Capability for Customers {
         Ok(check_key(connection, keys)?)
     }
 
+    /// A search that waited for the words would hold a reader, or the writer.
+    fn load(&self, connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
+        [search::INDEX, search::GUESTS].into_iter().try_for_each(|index| index.catch_up(connection, keys))
+    }
+
     fn take_over(&self, connection: &Connection, config: &Config, keys: &Keys) -> Result<(), StartError> {
         check_key(connection, keys)?;
         Ok(erased::complete_erased(connection, &config.erased())?)
