@@ -196,9 +196,12 @@ impl Connection {
             }
             None => Self::of_sqlite(rusqlite::Connection::open_in_memory().unwrap()),
         };
-        let pending = migrations.contains(&search::MIGRATION).then_some(&search::PENDING_MIGRATION);
-        let all = migrations.iter().chain(pending).chain(&[crate::restore_log::MIGRATION]);
-        all.for_each(|sql| connection.execute_batch(sql).unwrap());
+        for sql in migrations.iter().chain(&[crate::restore_log::MIGRATION]) {
+            connection.execute_batch(sql).unwrap();
+            if *sql == search::MIGRATION {
+                connection.execute_batch(search::PENDING_MIGRATION).unwrap();
+            }
+        }
         connection
     }
 }
