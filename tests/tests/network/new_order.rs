@@ -163,6 +163,13 @@ async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
     let shop = Shop::open("").await;
     let (world, sam) = (&shop.world, &shop.sam);
     let is_held = async |id: &str| holds(world, id).await.contains(&HoldReason::Price);
+    for (price, free_from, advice) in [("4.95", "0", "a value above 0"), ("", "50", "a price above 0")] {
+        let typed = format!("currency=GBP&price={price}&free_from={free_from}&do=save");
+        let page = post(world, &shop.mia, PAGE, &typed).await;
+        let is_kept =
+            [price, free_from].iter().all(|text| text.is_empty() || page.contains(&format!("value=\"{text}\"")));
+        assert!(is_kept && page.contains(advice) && page.contains("aria-invalid"), "{page}");
+    }
     post(world, &shop.mia, PAGE, "currency=GBP&price=4.95&free_from=50&do=save").await;
 
     // Mugs cost 12.00.

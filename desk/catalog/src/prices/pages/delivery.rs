@@ -35,6 +35,8 @@ const PRICE: Field = Field::money("price", "Delivery to an address")
     .hint("With tax if the order's prices include it. Empty: staff name any charge.");
 const FREE_FROM: Field =
     Field::money("free_from", "Free from").optional().hint("Value of the goods after discounts. Empty: never free.");
+const FREE_FROM_ZERO: &str = "enter a value above 0, or leave it empty if delivery is never free. For no charge at all, leave the price empty too";
+const NO_PRICE: &str = "enter a price above 0, or leave Free from empty too";
 
 fn in_words(price: DeliveryPrice, currency: &str) -> String {
     match (price.price_minor, price.free_from_minor) {
@@ -65,29 +67,38 @@ fn set(connection: &Connection, by: &Principal, currency: &str, price: DeliveryP
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(CHANGE)?;
+    page(&visitor, None).await
+}
+
+async fn page(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let markets = visitor.desk.readers.read(|connection| Ok(tables::markets(connection)?)).await?;
     let mut currencies: BTreeSet<String> = markets.into_iter().map(|(_, code)| code).collect();
     if currencies.is_empty() {
         currencies.insert(visitor.locale.currency().to_owned());
     }
+    currencies.extend(refused.map(|(form, _)| form.get(CURRENCY.name).to_owned()));
     let mut cards = Vec::new();
     for code in &currencies {
         let price = delivery::stated(&visitor.desk, code).await?;
         let plain = |minor: i64| if minor == 0 { String::new() } else { Locale::plain(minor, code) };
-        let editor = Editor::new(&visitor.locale)
-            .with(&CURRENCY, code.as_str())
-            .with(&PRICE, plain(price.price_minor))
-            .with(&FREE_FROM, plain(price.free_from_minor));
+        let editor = if refused.is_some_and(|(form, _)| form.get(CURRENCY.name) == code.as_str()) {
+            Editor::retry(&visitor.locale, refused)
+        } else {
+            Editor::new(&visitor.locale)
+                .with(&CURRENCY, code.as_str())
+                .with(&PRICE, plain(price.price_minor))
+                .with(&FREE_FROM, plain(price.free_from_minor))
+        };
         let content = html! {
             div.body {
                 (editor.field(&CURRENCY))
                 div.fields { (editor.field(&PRICE)) (editor.field(&FREE_FROM)) }
-                button name="do" value="save" { "Save" }
+                button.main name="do" value="save" { "Save" }
             }
         };
         cards.push(editor.form(ADDRESS, card(code, content)));
     }
-    let waiting = loosening::card(&visitor, &LOWER_PRICE).await?;
+    let waiting = loosening::card(visitor, &LOWER_PRICE).await?;
     let head = Head::new(TITLE).line("For orders that staff take. A lower charge needs approval. Pickup is free.");
     Ok(visitor.page(head, html! { (waiting) div.narrow.stack { @for one in cards { (one) } } }))
 }
@@ -103,6 +114,12 @@ async fn save(visitor: &Visitor, form: &Form) -> Result<Flash, Reject> {
         _ => editor.money(field, &currency),
     };
     let price = DeliveryPrice { price_minor: minor(&PRICE)?, free_from_minor: minor(&FREE_FROM)? };
+    if !is_approval && price.free_from_minor == 0 && !editor.get(&FREE_FROM).is_empty() {
+        return Err(Reject::new(Reason::InvalidValue, FREE_FROM_ZERO).field(FREE_FROM.name));
+    }
+    if price.price_minor == 0 && price.free_from_minor > 0 {
+        return Err(Reject::new(Reason::MissingField, NO_PRICE).field(PRICE.name));
+    }
     let by = visitor.credentials.caller.principal().clone();
     visitor.desk.writer.run(move |connection| set(connection, &by, &currency, price)).await
 }
@@ -112,5 +129,9 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     if form.get("do") == "reject" {
         return Ok(visitor.finish(ADDRESS, loosening::reject(&visitor, &LOWER_PRICE).await));
     }
-    Ok(visitor.finish(ADDRESS, save(&visitor, &form).await))
+    let has_card = form.get("do") == "save" && Currency::new(form.get(CURRENCY.name)).is_ok();
+    match save(&visitor, &form).await {
+        Err(reject) if has_card => page(&visitor, Some((&form, &reject))).await,
+        outcome => Ok(visitor.finish(ADDRESS, outcome)),
+    }
 }
