@@ -212,6 +212,15 @@ async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
     })
     .await;
     assert!(is_held("DESK").await);
+
+    // A missing charge above the person's limit stops only the cancellation that leaves too few goods. The order has 5 mugs.
+    post(world, &shop.mia, PAGE, "currency=GBP&price=90000&free_from=48&do=save").await;
+    shop.sees(sam, "/orders/TEL-1002", "Cancel items").await;
+    for (units, cancelled) in [(1, 1), (1, 1), (4, 5)] {
+        let form = format!("request={}&do=cancel&units.1={units}", new_request_id());
+        let answer = post(world, sam, "/orders/TEL-1002/do", &form).await;
+        assert_eq!(world.order("TEL-1002").await.lines[0].cancelled, cancelled, "{answer}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -73,7 +73,7 @@ pub(crate) use added_goods::UNCOLLECTED;
 pub(crate) use card_reuse::{expect_credit, follow, has_card, take_over};
 pub(crate) use external::awaits_first_payment;
 pub(crate) use limits::Disbursement;
-pub(crate) use markdown::{count_free_delivery, count_markdown};
+pub(crate) use markdown::{count_free_delivery, count_kept_delivery, count_markdown};
 pub(crate) use money_trail::{Leg, To, Trail, trail};
 pub(crate) use online::pay_online;
 pub use reconcile::{claims_of, money_of as stored_money};

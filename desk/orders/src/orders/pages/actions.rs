@@ -411,6 +411,8 @@ impl Action {
         }
         let refund = match self {
             Self::Cancel(lines) => {
+                judge(CANCEL, client.credentials())?;
+                Box::pin(payments::count_kept_delivery(client, subject.standing, lines)).await?;
                 let lines = lines.iter().map(|(line, quantity)| CancelLine { line: *line, quantity: *quantity });
                 let message = CancelOrderRequest { request_id, order_id, lines: lines.collect() };
                 let answer = ask!(client, coordinator, OrderServiceClient::cancel_order, message).await?;
