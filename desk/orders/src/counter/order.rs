@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use desk_base::order_facts;
 use desk_catalog::prices::{self, delivery};
+use kit::approvals::is_deciding_owner;
 use kit::keys::hex;
 use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
@@ -101,7 +102,10 @@ pub async fn quote(
         order.clone_from(&unpriced);
         priced = prices::price_order(&client.desk, &mut order, &[]).await?;
     }
-    let needs_approval = delivery::difference(&client.desk, stated, &order, priced.delivery.as_ref()).is_some();
+    let is_charge_low = delivery::difference(&client.desk, stated, &order, priced.delivery.as_ref()).is_some();
+    let by = client.credentials().caller.principal().clone();
+    let needs_approval =
+        is_charge_low && !client.desk.readers.read(move |connection| Ok(is_deciding_owner(connection, &by)?)).await?;
     let address = recipient.as_ref().and_then(|recipient| recipient.address.clone());
     let request = PlaceOrderForCustomerRequest {
         order: Some(order.clone()),
