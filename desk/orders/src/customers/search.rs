@@ -289,6 +289,7 @@ mod tests {
         tables::merge(&shop.connection, &shop.keys, "c-1", "c-2").unwrap();
         assert_eq!(shop.found("ann weber"), ["c-1"], "whole words of a merged customer still lead to them");
         assert!(shop.found("anna weber").is_empty());
+        assert!(shop.found("web").is_empty(), "parts of their words don't");
         tables::erase(&shop.connection, "c-1", i64::MAX).unwrap();
         assert!(shop.column("SELECT key FROM search_record WHERE key LIKE 'c-%'").is_empty());
         shop.put("c-3", ["Jo Weber", "", ""]);

@@ -83,7 +83,7 @@ pub(crate) const STAYS: &str = "Keep";
 pub(crate) const GOES: &str = "Merge away";
 pub(crate) const SWAP: &str = "Keep this one instead";
 pub(crate) const MERGE_EFFECTS: [&str; 4] = [
-    "The duplicate's name, e-mail address, phone number and address are deleted. A search for them still finds the customer.",
+    "The duplicate's name, e-mail address, phone number and address are deleted. A search for whole words of the name, the whole e-mail address or the whole phone number still finds the customer.",
     "Orders and returns of both show under the customer who stays. Each order keeps its delivery address.",
     "Invoices, terms and credit limits stay with each customer number.",
     "A merge can't be undone.",
