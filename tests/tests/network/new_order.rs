@@ -181,6 +181,7 @@ async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
         let blank = ask(world, "GET /new-order?new=yes", sam, "").await;
         let entries = mugs(&blank, &format!("{CALLER}&payment=prepaid&untaxed=yes")).replace("quantity=2", more);
         let shown = post(world, sam, "/new-order", &entries).await;
+        assert_eq!(shown.contains("A delivery charge below the list"), waits, "{shown}");
         let placed = place(world, sam, &entries, &shown).await;
         assert!(placed.contains(&format!("id={id}&")), "{placed}");
         assert_eq!(order_total_minor(&world.order(id).await.order.unwrap()), total_minor, "{id}");
@@ -194,7 +195,7 @@ async fn a_person_charges_less_than_the_delivery_price_only_with_approval() {
     let quote = shop.quote(&[(MUG, 1)], json!({})).await;
     for (id, method) in [("DESK", PLACE), ("DIRECT", "OrderService/PlaceOrder")] {
         shop.ok(sam, method, order_of(id, &quote)).await;
-        assert_eq!(shop.hold_note(id).await, "delivery costs 0.00 GBP, listed 4.95 GBP");
+        assert_eq!(shop.hold_note(id).await, "delivery is charged at 0.00 GBP, listed 4.95 GBP");
     }
     shop.ok(&shop.key, PLACE, order_of("SHOP", &quote)).await;
     assert!(!is_held("SHOP").await);
@@ -236,7 +237,7 @@ async fn the_delivery_charge_in_an_order_file_is_checked_only_if_the_list_is_bin
         let uploader = Desk::of(&shop.world).joined_by(PrincipalKind::User, "una", "customer-service");
         uploader.office(&["import", file.to_str().unwrap(), "--book"]).await;
         if is_binding {
-            assert!(shop.hold_note("1").await.starts_with("delivery costs 0.00 GBP, listed 4.95 GBP"));
+            assert!(shop.hold_note("1").await.starts_with("delivery is charged at 0.00 GBP, listed 4.95 GBP"));
         } else {
             assert!(holds(&shop.world, "1").await.is_empty());
         }

@@ -44,8 +44,9 @@ pub(super) fn is_stated(connection: &Connection) -> Result<bool, StoreError> {
 pub fn difference(desk: &Desk, price: DeliveryPrice, order: &Order, quoted: Option<&LinePrice>) -> Option<String> {
     let allowed_minor = price.price_minor.saturating_mul(desk.config.get::<Settings>().discount_percent.into()) / 100;
     let (minor, amount) = (price.markdown_minor(order, quoted), |minor| money_text(minor, &order.currency_code));
-    (minor > allowed_minor)
-        .then(|| format!("delivery costs {}, listed {}", amount(price.price_minor - minor), amount(price.price_minor)))
+    (minor > allowed_minor).then(|| {
+        format!("delivery is charged at {}, listed {}", amount(price.price_minor - minor), amount(price.price_minor))
+    })
 }
 
 /// Whether an order on its way to the coordinator, bundles expanded, begins on hold for its charge. No signature covers charges.

@@ -134,7 +134,14 @@ pub async fn quote(
         needs_approval,
     };
     Ok((
-        Entered { request, holds: vec![HoldReason::Payment], is_at_list_prices: true, codes: Vec::new(), unpriced },
+        Entered {
+            request,
+            holds: vec![HoldReason::Payment],
+            is_at_list_prices: true,
+            is_charge_low,
+            codes: Vec::new(),
+            unpriced,
+        },
         quote,
     ))
 }

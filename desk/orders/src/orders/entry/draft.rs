@@ -113,6 +113,8 @@ pub struct Entered {
     pub request: PlaceOrderForCustomerRequest,
     pub holds: Vec<HoldReason>,
     pub is_at_list_prices: bool,
+    /// The delivery charge is further below its price than a person may go alone.
+    pub is_charge_low: bool,
     /// The order before [`prices::price_order`]. Its quote is bound once it has a number.
     pub unpriced: Order,
     pub codes: Vec<String>,
@@ -310,7 +312,8 @@ impl<'a> Draft<'a> {
             order = Order { order_id: order.order_id, ..unpriced.clone() };
             answer = prices::price_order(desk, &mut order, &codes).await?;
         }
-        is_marked_down |= delivery::difference(desk, self.delivery_price, &order, answer.delivery.as_ref()).is_some();
+        let is_charge_low = delivery::difference(desk, self.delivery_price, &order, answer.delivery.as_ref()).is_some();
+        is_marked_down |= is_charge_low;
         order.order_id.clear();
         let request = PlaceOrderForCustomerRequest {
             order: Some(order),
@@ -321,6 +324,6 @@ impl<'a> Draft<'a> {
             ..PlaceOrderForCustomerRequest::default()
         };
         let holds = [hold].into_iter().chain(is_marked_down.then_some(HoldReason::Price)).collect();
-        Ok((Entered { request, holds, is_at_list_prices, unpriced, codes }, answer.offers))
+        Ok((Entered { request, holds, is_at_list_prices, is_charge_low, unpriced, codes }, answer.offers))
     }
 }

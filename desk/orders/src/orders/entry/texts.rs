@@ -85,7 +85,7 @@ pub const NOT_ENTERED: &str = "No order of this number was entered here.";
 
 kit::texts! {
     available(units: &str) = "{units} available online";
-    charge_hint(price: &str) = "Empty: {price}. A lower charge counts as a price below the list.";
+    charge_hint(price: &str) = "Leave it empty to charge {price}. A lower charge counts as a price below the list.";
     free_from(price: &str, goods: &str) = "{price}, free from {goods}";
     promised(day: &str) = "{PROMISED} {day}";
     partly_promised(day: &str) = "Items in stock are promised for {day}";
@@ -95,7 +95,8 @@ kit::texts! {
 }
 
 /// The rule for prices below the list. `percent`: the discount that needs no approval.
-pub fn price_rule(percent: u32) -> String {
+pub fn price_rule(percent: u32, is_delivery: bool) -> String {
+    let price = if is_delivery { "delivery charge" } else { "price" };
     let below = if percent == 0 { "below".to_owned() } else { format!("more than {percent}% below") };
-    format!("A price {below} the list holds the order until a second person approves it.")
+    format!("A {price} {below} the list holds the order until a second person approves it.")
 }

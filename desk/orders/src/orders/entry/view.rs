@@ -141,7 +141,7 @@ fn items_card(draft: &Draft<'_>, goods: &Goods) -> Html {
     let content = html! {
         (editor.lines_table(table))
         (editor.picker(say::ADD_ITEM, &goods.hits))
-        div.body { p.quiet { @if draft.markets.has_prices { (say::price_rule(percent)) } @else { (say::NO_PRICES) } } }
+        div.body { p.quiet { @if draft.markets.has_prices { (say::price_rule(percent, false)) } @else { (say::NO_PRICES) } } }
     };
     card(say::ITEMS, content)
 }
@@ -183,7 +183,7 @@ fn totals(draft: &Draft<'_>, goods: &Goods, quote: &Quote) -> Html {
             }
             p { b { (day) } }
             @if !shortages.is_empty() { (notice(Tone::Care, html! { (say::WAITS) @for line in waiting { br; (line) } })) }
-            @if quote.entered.holds.contains(&HoldReason::Price) { (notice(Tone::Care, say::price_rule(percent))) }
+            @if quote.entered.holds.contains(&HoldReason::Price) { (notice(Tone::Care, say::price_rule(percent, quote.entered.is_charge_low))) }
             @else if !quote.entered.is_at_list_prices { p.quiet { (say::MAY_WAIT) } }
             @if let Some(reason) = &quote.untaxed { (notice(Tone::Care, reason)) (draft.editor.field(&draft::UNTAXED)) }
         }
