@@ -90,7 +90,8 @@ class Shop:
             self.stop()
             raise
         self.require_running()
-        if (file := self.folder / "sample.json").exists():
+        # A scenario may have changed the password since.
+        if not self.password and (file := self.folder / "sample.json").exists():
             owner = json.loads(file.read_text())["people"][0]
             self.name, self.password = owner["name"], owner["password"]
         elif (file := self.folder / "sign-in.txt").exists():
