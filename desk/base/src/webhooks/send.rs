@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, StatusCode, header};
@@ -295,24 +296,23 @@ impl Serving {
     fn send(&self, subject: String, number: u64) -> impl Future<Output = (String, Outcome)> + use<> {
         let (sender, to) = (self.sender.clone(), Arc::clone(&self.endpoint));
         async move {
-            let waits = move |connection: &Connection| {
-                let Some(entry) = log::find(connection, number)? else { return Ok(false) };
-                Ok(log::awaits_words(connection, &entry, now_ms())?)
-            };
-            while sender.desk.readers.read(waits).await.unwrap_or(false) {
-                tokio::time::sleep(INTERVAL).await;
-            }
             let read = move |connection: &Connection| {
                 // Its secret may be a new one.
                 let (entry, to) = (log::find(connection, number)?, endpoints::get(connection, &to.id)?);
-                let (Some(entry), Some(to)) = (entry, to) else { return Ok(None) };
-                Ok(Some((log::event(connection, &entry, &to.types, &to.channel(connection)?)?, to)))
+                let (Some(entry), Some(to)) = (entry, to) else { return Ok(Poll::Ready(None)) };
+                if log::awaits_words(connection, &entry, now_ms())? {
+                    return Ok(Poll::Pending);
+                }
+                Ok(Poll::Ready(Some((log::event(connection, &entry, &to.types, &to.channel(connection)?)?, to))))
             };
-            let outcome = match sender.desk.readers.read(read).await {
-                Ok(Some((event, to))) => sender.deliver(&to, &event).await,
-                // A later event took its place, or somebody removed the endpoint.
-                Ok(None) => Outcome::Taken(StatusCode::OK),
-                Err(reject) => Outcome::Failed { status: 0, trouble: reject.message, wait_ms: 0 },
+            let outcome = loop {
+                match sender.desk.readers.read(read.clone()).await {
+                    Ok(Poll::Pending) => tokio::time::sleep(INTERVAL).await,
+                    Ok(Poll::Ready(Some((event, to)))) => break sender.deliver(&to, &event).await,
+                    // A later event took its place, or somebody removed the endpoint.
+                    Ok(Poll::Ready(None)) => break Outcome::Taken(StatusCode::OK),
+                    Err(reject) => break Outcome::Failed { status: 0, trouble: reject.message, wait_ms: 0 },
+                }
             };
             (subject, outcome)
         }
