@@ -54,7 +54,7 @@ ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
 OTHERS_ORDER = "WEB-1002"
 MOVEMENTS = "/stock/movements?item=TEE-NAVY-M"
 VOIDED = "/receipts/receipt?site=york&id=till-1.9-0002.ABCD"
-PAGES_WITH_WORDS = [MOVEMENTS, VOIDED, "/counts", "/journal"]
+PAGES_WITH_WORDS = [MOVEMENTS, VOIDED, "/receipts/drawers", "/counts", "/journal"]
 # Sent straight to the coordinator, so it enters the Raft log.
 STRAIGHT = "Okafor, Amara rang"
 # The text of a booking.
@@ -253,6 +253,8 @@ class Scene:
             floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
         floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
         self.owner.wait_for(r"Reason for the void\|Ms Zabriskie has no time", VOIDED)
+        self.owner.wait_for(r"Voided by\|[^|]+\|Time of the void\|[^|]*\d", VOIDED)
+        self.owner.wait_for(r"Voided by\|Time of the void", "/receipts?view=voided")
         floor.step({"do": "cash-open", "name": "till-1", "amount": "80.00"})
         floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": PETTY_CASH})
         cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}
@@ -260,6 +262,7 @@ class Scene:
         # The site keeps a refused step.
         expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
         self.owner.wait_for(PETTY_CASH, "/journal")
+        self.owner.wait_for(PETTY_CASH, "/receipts/drawers")
         expect(not (found := [one for one in self.places("taxi for") if "finance" in one]), f"the books have the words: {found}")
         expect(all(PETTY_CASH in text for text in self.exported_cash_notes()), "an export lacks the note")
         eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides"))

@@ -113,7 +113,7 @@ mod tests {
                     VALUES ('O-1', 10, '', 'erin'), ('O-2', 10, '', 'ann'), ('O-3', 30, '', 'erin'); \
                     INSERT INTO order_document VALUES ('node/york exception X-1', 'O-1')";
         connection.execute_batch(rows).unwrap();
-        let sql = "INSERT INTO till_receipt VALUES ('york', ?1, 0, '', 10, 'york', ?1, ?2, 1, ?3, 'is ill')";
+        let sql = "INSERT INTO till_receipt VALUES ('york', ?1, 0, '', 10, 'york', ?1, ?2, 1, ?3, 'is ill', '', 0)";
         for (id, customer) in [("S-1", "erin"), ("S-2", "ann")] {
             connection.execute(sql, params![id, customer, Vec::<u8>::new()]).unwrap();
         }

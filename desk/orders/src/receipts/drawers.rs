@@ -1,14 +1,14 @@
-//! The list of drawer counts: what each drawer should have held, and what was counted.
+//! The list of drawer counts: what each drawer should have held, and what was counted. Below it, the latest pay-ins and pay-outs.
 
 use kit::web::request::Visitor;
-use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, badge, export_menu, period_picker};
-use maud::html;
+use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, badge, card, export_menu, period_picker};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::SiteDrawerCount;
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::DrawerCounted;
 
 use super::list_page::{SITE, in_period, siblings};
-use super::tables::{self, expected_minor};
+use super::tables::{self, CashMovement, expected_minor, latest};
 use super::{LIST_COUNTS, texts as say};
 
 const PAGE: List = List {
@@ -16,6 +16,7 @@ const PAGE: List = List {
     filters: &[(SITE, "")],
     empty: say::NO_COUNTS,
 };
+const MAX_MOVEMENTS: usize = 100;
 
 fn of(row: &SiteDrawerCount, cell: impl Fn(&DrawerCounted) -> Cell) -> Cell {
     row.count.as_ref().map(cell).unwrap_or_default()
@@ -85,6 +86,16 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
         })
 }
 
+fn movements_card(visitor: &Visitor, movements: &[CashMovement]) -> Html {
+    let table = Table::<CashMovement>::new()
+        .column("Time", |row| Cell::time(row.time_ms))
+        .column("Site", |row| Cell::site(&row.node).note(say::till(&row.cash.drawer)))
+        .column("Person", |row| Cell::text(&row.moved_by))
+        .column("Note", |row| Cell::text(&row.cash.note))
+        .column("Amount", |row| Cell::money(row.cash.amount_minor, &row.cash.currency_code));
+    html! { @if !movements.is_empty() { (card(say::MOVEMENTS, table.render(&visitor.locale, movements))) } }
+}
+
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(LIST_COUNTS)?;
     let (visitor, client) = (&visitor, &visitor.client());
@@ -96,7 +107,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         return list.export("drawer-counts", load).await;
     }
     let batch = load(list.selection()).await?;
-    let content = html! { (siblings(visitor, 1)) (list.card(&batch, html! {})) };
+    let moved = tables::movements(client, site, in_period(visitor, latest(MAX_MOVEMENTS, String::new()))?).await?;
+    let content = html! { (siblings(visitor, 1)) (list.card(&batch, html! {})) (movements_card(visitor, &moved.rows)) };
     Ok(visitor.page(
         Head::new(say::DRAWER_COUNTS)
             .line(say::UNSIGNED)

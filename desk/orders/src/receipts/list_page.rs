@@ -78,6 +78,19 @@ pub fn table(is_whole: bool) -> Table<'static, NamedReceipt> {
         .column(Column::export_only("voided"), |row| Cell::text(if row.receipt.voided { "yes" } else { "" }))
 }
 
+/// The list's table. Of its views, only that of voids has room for who voided and when.
+fn list_table(is_of_voids: bool) -> Table<'static, NamedReceipt> {
+    let column = |label: &'static str, name: &'static str| {
+        if is_of_voids { Column::new(label, name) } else { Column::export_only(name) }
+    };
+    table(true).column(column(say::VOIDED_BY, "voided_by"), |row| Cell::text(&row.voided_by)).column(
+        column(say::VOIDED_AT, "voided_at"),
+        |row| {
+            if row.voided_ms > 0 { Cell::time(row.voided_ms) } else { Cell::default() }
+        },
+    )
+}
+
 /// The tabs between receipts and drawer counts.
 pub fn siblings(visitor: &Visitor, current: usize) -> Html {
     let links = [(ADDRESS.to_owned(), say::RECEIPTS), (DRAWERS.to_owned(), say::DRAWER_COUNTS)];
@@ -93,7 +106,7 @@ pub fn in_period(visitor: &Visitor, selection: Selection) -> Result<Selection, R
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(LIST)?;
-    let list = PAGE.open(&visitor, table(true))?.sorted_by("-time")?;
+    let list = PAGE.open(&visitor, list_table(visitor.query.get("view") == "voided"))?.sorted_by("-time")?;
     let (chosen, client) = (list.selection(), visitor.client());
     let filter = ReceiptFilter {
         node: chosen.get(&SITE),

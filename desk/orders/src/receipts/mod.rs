@@ -1,4 +1,4 @@
-//! Till sales in the office: receipts with their lines, tenders and refunds, and the counts of drawers. All of it follows from the sites' facts.
+//! Till sales in the office: receipts with their lines, tenders and refunds, and the counts, pay-ins and pay-outs of drawers. All of it follows from the sites' facts.
 //!
 //! Sums of sales are not made here: they come from the books. Must not know: orders, stock levels.
 
@@ -42,16 +42,17 @@ impl Capability for Receipts {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, tables::VOID_REASONS]
+        &[tables::MIGRATION, tables::VOID_REASONS, tables::VOIDERS, tables::CASH_MOVEMENTS]
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
-        use Fact::{CounterRefundPaid, DrawerCounted, SaleRecorded, SaleVoided, SoldAtCounter};
+        use Fact::{CashMoved, CounterRefundPaid, DrawerCounted, SaleRecorded, SaleVoided, SoldAtCounter};
         participant.starts_with("node/")
-            && matches!(
-                fact,
-                SoldAtCounter(_) | SaleRecorded(_) | SaleVoided(_) | CounterRefundPaid(_) | DrawerCounted(_)
-            )
+            && match fact {
+                SoldAtCounter(_) | SaleRecorded(_) | SaleVoided(_) | CounterRefundPaid(_) | DrawerCounted(_) => true,
+                CashMoved(moved) => tables::is_listed(moved),
+                _ => false,
+            }
     }
 
     fn needs_history(&self) -> bool {
@@ -64,7 +65,7 @@ impl Capability for Receipts {
     }
 
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
-        connection.execute_batch("DELETE FROM till_receipt; DELETE FROM drawer_count")
+        connection.execute_batch("DELETE FROM till_receipt; DELETE FROM drawer_count; DELETE FROM drawer_movement")
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -124,7 +124,13 @@ fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str)
     } } })) } }
 }
 
-fn details(visitor: &Visitor, NamedReceipt { receipt, customer, void_reason }: &NamedReceipt) -> Html {
+fn details(visitor: &Visitor, named: &NamedReceipt) -> Html {
+    let NamedReceipt { receipt, customer, void_reason, voided_by, voided_ms } = named;
+    let voided_at = if *voided_ms > 0 {
+        visitor.locale.time(*voided_ms)
+    } else {
+        html! {}
+    };
     let customer =
         html! { @if !customer.is_empty() { a href={ "/customers/" (encoded(&receipt.customer_id)) } { (customer) } } };
     let till = receipt.id.split_once('.').map(|(drawer, _)| say::till(drawer)).unwrap_or_default();
@@ -143,6 +149,8 @@ fn details(visitor: &Visitor, NamedReceipt { receipt, customer, void_reason }: &
             "Reason",
             &receipt.refund.as_ref().map(|refund| sentence(&refund.reason_code.replace('-', " "))).unwrap_or_default(),
         ),
+        (say::VOIDED_BY, voided_by),
+        (say::VOIDED_AT, &voided_at),
         ("Reason for the void", void_reason),
         ("Customer", &customer),
         ("Bought on", &bought),

@@ -3,13 +3,17 @@
 use std::sync::Arc;
 
 use desk_base::decisions::visible_sites;
+use desk_base::order_facts::remarks::is_plain;
 use kit::store::{Connection, Row, StoreError, columns, params, to_json};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Batch, Selection};
 use prost::Message;
 use stockmesh_office_proto::v1::{SiteDrawerCount, TillReceipt};
+use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{CounterRefundPaid, DrawerCounted, EntryBody, SoldAtCounter, TenderPart};
+use stockmesh_proto::feed::v1::{
+    CashMoved, CashReason, CounterRefundPaid, DrawerCounted, EntryBody, SoldAtCounter, TenderPart,
+};
 use stockmesh_proto::till::{parse_receipt_number, receipt_number};
 use stockmesh_types::Reject;
 
@@ -55,6 +59,29 @@ CREATE INDEX drawer_count_by_time ON drawer_count (time_ms, node, id);
 pub const VOID_REASONS: &str = "
 ALTER TABLE till_receipt ADD COLUMN void_reason TEXT NOT NULL DEFAULT '';
 ";
+
+pub const VOIDERS: &str = "
+ALTER TABLE till_receipt ADD COLUMN voided_by TEXT NOT NULL DEFAULT '';
+ALTER TABLE till_receipt ADD COLUMN voided_ms INTEGER NOT NULL DEFAULT 0;
+";
+
+pub const CASH_MOVEMENTS: &str = "
+-- Pay-ins and pay-outs.
+CREATE TABLE drawer_movement (
+    node TEXT NOT NULL,
+    id TEXT NOT NULL,
+    time_ms INTEGER NOT NULL,
+    moved_by TEXT NOT NULL,
+    body BLOB NOT NULL,                -- stockmesh.feed.v1.CashMoved
+    PRIMARY KEY (node, id)
+) STRICT;
+CREATE INDEX drawer_movement_by_time ON drawer_movement (time_ms, node, id);
+";
+
+/// Whether cash is a pay-in or pay-out whose note is a reference. The plain words of release 0.3.0 stay out, or a backfill could undo an erasure.
+pub fn is_listed(moved: &CashMoved) -> bool {
+    moved.reason() != CashReason::Float && moved.payment_id.is_empty() && !is_plain(&moved.note)
+}
 
 /// The form of a number or id that is stored and searched: `3-42` for `3-0042`, `3 42` and `till-1.3-0042.k7fq`.
 pub(super) fn number_key(text: &str) -> String {
@@ -126,6 +153,11 @@ pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact)
             }
             return connection.upsert("drawer_count", &["node", "id"], row);
         }
+        Fact::CashMoved(moved) => {
+            let (time_ms, moved_by) = (body.happened_ms(), principal_text(body.principal.as_ref()));
+            let row = columns! { node, id: moved.movement_id, time_ms, moved_by, body: moved.encode_to_vec() };
+            return connection.upsert("drawer_movement", &["node", "id"], row);
+        }
         _ => return Ok(()),
     };
     receipt.number = receipt_number(&receipt.id).to_owned();
@@ -154,7 +186,14 @@ pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact)
             encoded,
             void_reason
         ],
-    )
+    )?;
+    if voided {
+        let (voided_by, voided_ms) = (principal_text(body.principal.as_ref()), body.happened_ms());
+        let sql =
+            "UPDATE till_receipt SET voided_by = ?3, voided_ms = ?4 WHERE node = ?1 AND id = ?2 AND is_refund = 0";
+        connection.execute(sql, params![node, id, voided_by, voided_ms])?;
+    }
+    Ok(())
 }
 
 pub(super) fn receipt(row: &Row<'_>) -> Result<TillReceipt, StoreError> {
@@ -168,6 +207,9 @@ pub struct NamedReceipt {
     pub customer: String,
     /// Words, or their reference.
     pub void_reason: String,
+    pub voided_by: String,
+    /// 0: not voided, or unknown.
+    pub voided_ms: i64,
 }
 
 /// Narrows a selection to a site, or else to the viewer's sites.
@@ -216,10 +258,11 @@ pub async fn receipts(
         }
         let Batch { rows, next_page_token } =
             selection.select(connection, from, &["node", "id", "is_refund"], |row| {
-                Ok(Some((receipt(row)?, row.get::<String>("void_reason")?)))
+                let (by, time_ms) = (row.get::<String>("voided_by")?, row.get::<i64>("voided_ms")?);
+                Ok(Some((receipt(row)?, row.get::<String>("void_reason")?, by, time_ms)))
             })?;
         let mut named = Vec::with_capacity(rows.len());
-        for (mut receipt, void_reason) in rows {
+        for (mut receipt, void_reason, voided_by, voided_ms) in rows {
             if !sees_customers {
                 receipt.customer_id.clear();
             }
@@ -229,7 +272,7 @@ pub async fn receipts(
             } else {
                 String::new()
             };
-            named.push(NamedReceipt { receipt, customer, void_reason });
+            named.push(NamedReceipt { receipt, customer, void_reason, voided_by, voided_ms });
         }
         Ok(Batch { rows: named, next_page_token })
     };
@@ -239,6 +282,28 @@ pub async fn receipts(
 /// The latest receipts.
 pub fn latest(size: usize, page_token: String) -> Selection {
     Selection::sorted_page(("time_ms", true), size, page_token)
+}
+
+/// A pay-in or pay-out.
+pub struct CashMovement {
+    pub node: String,
+    pub time_ms: i64,
+    pub moved_by: String,
+    pub cash: CashMoved,
+}
+
+pub async fn movements(
+    client: &ServiceClient,
+    node: &str,
+    selection: Selection,
+) -> Result<Batch<CashMovement>, Reject> {
+    let selection = at_sites(client, LIST_COUNTS, node, selection)?;
+    let movement = |row: &Row<'_>| {
+        let (node, time_ms, moved_by) = (row.get("node")?, row.get("time_ms")?, row.get("moved_by")?);
+        Ok(Some(CashMovement { node, time_ms, moved_by, cash: row.message("body")? }))
+    };
+    let readers = &client.desk.readers;
+    readers.read(move |connection| selection.select(connection, "drawer_movement", &["node", "id"], movement)).await
 }
 
 pub async fn counts(

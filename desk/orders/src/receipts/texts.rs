@@ -14,6 +14,9 @@ pub const SHOW_ALL: &str = "Show all";
 pub const REFUND: &str = "Refund";
 pub const REFUNDS: &str = "Refunds";
 pub const VOIDED: &str = "Voided";
+pub const VOIDED_BY: &str = "Voided by";
+pub const VOIDED_AT: &str = "Time of the void";
+pub const MOVEMENTS: &str = "Latest pay-ins and pay-outs";
 pub const KEPT: &str = "The customer kept the goods.";
 pub const NO_RECEIPT: &str = "No receipt";
 
