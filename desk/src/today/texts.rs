@@ -239,6 +239,9 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
             "Record it on the order's page, or match its bank line: the hold then ends by itself.",
             &format!("Release {} unpaid", orders(number)),
         ),
+        Way::Release(HoldReason::Price) => {
+            of("Approve the prices", hold(HoldReason::Price).1, &format!("Approve {}", orders(number)))
+        }
         Way::Release(reason) => {
             let ships = if node.is_empty() { String::new() } else { format!(", and ship from {node}") };
             of(&format!("Release the hold{ships}"), hold(*reason).1, &format!("Release {}", orders(number)))

@@ -135,6 +135,13 @@ async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
         if page.contains("/my/") && page.contains("is not paid yet") { Ok(()) } else { Err(page) }
     })
     .await;
+    let owner = &sign_in(&world, "odile", "owner").await;
+    eventually("the order's page names the hold, and offers the decision", || async {
+        let page = ask(&world, "GET /orders/TEL-1003", owner, "").await;
+        let is_offered = page.contains("On hold: price approval") && page.contains("<summary>Approve prices");
+        if is_offered { Ok(()) } else { Err(page) }
+    })
+    .await;
     let [payment, price] = [HoldReason::Payment, HoldReason::Price].map(i32::from);
     let release = format!("do=release&sure=1&key=TEL-1003&hold.TEL-1003={payment}&hold.TEL-1003={price}");
     post(&world, cookie, "/orders", &format!("request={}&{release}", new_request_id())).await;

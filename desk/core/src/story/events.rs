@@ -243,7 +243,7 @@ fn hold_text(reason: i32) -> &'static str {
         HoldReason::Fraud => "suspected fraud",
         HoldReason::Credit => "credit check",
         HoldReason::Address => "address check",
-        HoldReason::Price => "prices need approval",
+        HoldReason::Price => "price approval",
         HoldReason::Review | HoldReason::Unspecified => "manual review",
     }
 }

@@ -234,7 +234,7 @@ fn prices_that_the_desk_approves_leave_no_hold_in_the_history() {
             (COORDINATOR, 0, Fact::OrderHeld(held)),
             (COORDINATOR, 1, Fact::OrderHoldLifted(OrderHoldLifted { order_id, reason, judged })),
         ]));
-        assert_eq!(story.events.iter().filter(|event| event.text.contains("prices")).count(), holds);
+        assert_eq!(story.events.iter().filter(|event| event.text.contains("price approval")).count(), holds);
     }
 }
 

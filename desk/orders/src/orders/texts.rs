@@ -41,7 +41,7 @@ pub(crate) const HOLDS: [(HoldReason, &str); 4] = [
 pub(crate) fn hold(reason: HoldReason) -> &'static str {
     match reason {
         HoldReason::Credit => "Credit check",
-        HoldReason::Price => "Prices differ from the list",
+        HoldReason::Price => "Price approval",
         other => HOLDS.iter().find(|(known, _)| *known == other).map_or("On hold", |(_, text)| text),
     }
 }

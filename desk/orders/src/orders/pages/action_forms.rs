@@ -141,7 +141,11 @@ fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, 
             actions.push((say::for_returned(&subject.units(line, units)), Action::RefundReturned { line, units }));
         }
     }
-    actions.extend(status.holds.iter().map(|hold| (say::release(hold.reason()), Action::Release(hold.reason()))));
+    // An approval comes before other holds, because only the first action is shown open.
+    let (price, others): (Vec<_>, Vec<_>) =
+        status.holds.iter().map(|hold| hold.reason()).partition(|reason| *reason == HoldReason::Price);
+    actions.extend(price.into_iter().map(|reason| (say::APPROVE_PRICES.to_owned(), Action::Release(reason))));
+    actions.extend(others.into_iter().map(|reason| (say::release(reason), Action::Release(reason))));
     actions.retain(|(_, action)| action.is_allowed(client));
     actions
 }

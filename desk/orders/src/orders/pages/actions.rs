@@ -359,7 +359,8 @@ impl Action {
                 let sites = standing.cancel(&[]).freed;
                 let sites = kit::web::texts::names(sites.keys().map(String::as_str));
                 let unpaid = subject.unpaid_warning().filter(|_| last || *reason == HoldReason::Payment);
-                Preview { effects: say::release_effects(last, &sites, unpaid), button: say::RELEASE.to_owned() }
+                let button = if *reason == HoldReason::Price { say::APPROVE_PRICES } else { say::RELEASE };
+                Preview { effects: say::release_effects(last, &sites, unpaid), button: button.to_owned() }
             }
             Self::Approve(refund) | Self::Reject(refund) => {
                 let Some(waits) = pending.iter().find(|one| one.refund_id == *refund) else {

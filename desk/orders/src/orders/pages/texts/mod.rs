@@ -269,6 +269,7 @@ pub(crate) const NOTHING_TO_REFUND: &str = "Nothing is left to refund";
 pub(crate) const NOT_WAIVED: &str = "Nothing is waived";
 pub(crate) const HOLD: &str = "Hold order";
 pub(crate) const RELEASE: &str = "Release hold";
+pub(crate) const APPROVE_PRICES: &str = "Approve prices";
 pub(crate) const NOTE: &str = "Note";
 pub(crate) const NOTE_HINT: &str = "Leave out people's names.";
 const MONEY_STAYS: &str = "Payments do not change.";
