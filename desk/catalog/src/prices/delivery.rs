@@ -5,8 +5,10 @@ use std::sync::Arc;
 use kit::Desk;
 use kit::store::{Connection, Stop, StoreError, params};
 pub use stockmesh_desk_core::prices::delivery::DeliveryPrice;
+use stockmesh_desk_core::story::Told;
 use stockmesh_proto::common::v1::{LinePrice, Order};
-use stockmesh_proto::convert::{check_price, money_text};
+use stockmesh_proto::convert::{check_price, money_text, principal};
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::prices::check_charges;
 use stockmesh_types::{Currency, Principal, Reject, is_person};
 
@@ -38,6 +40,15 @@ pub async fn stated(desk: &Desk, currency_code: &str) -> Result<DeliveryPrice, R
 
 pub(super) fn is_stated(connection: &Connection) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM delivery_price WHERE price_minor > 0", params![])
+}
+
+/// Whether a placed order is held to the delivery price: a person placed it, and not for an exchange, whose new goods have no charge.
+pub fn is_checked(connection: &Connection, order_id: &str, facts: &[Told]) -> Result<bool, StoreError> {
+    let first = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_))));
+    let author = first.and_then(|told| told.body.principal.as_ref()).and_then(principal);
+    // A table of the capability `exchanges`, which this one can't import.
+    let sql = "SELECT 1 FROM exchange WHERE new_order = ?1 AND step <> 'refused'";
+    Ok(author.as_ref().is_some_and(is_person) && !connection.exists(sql, params![order_id])?)
 }
 
 /// The note for the approver, if a charge is further below the price than a person may go alone. `quoted`: the charge in the order's quote.

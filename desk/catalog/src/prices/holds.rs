@@ -24,7 +24,7 @@ use stockmesh_service::Cluster;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::{Backoff, DAY_MS, MAX_QUANTITY, Principal, Reject, RequestId, is_person};
+use stockmesh_types::{Backoff, DAY_MS, MAX_QUANTITY, Principal, Reject, RequestId};
 
 use super::{Settings, basket, bundles, day_of, delivery, discounts, quote, tables, tax_rates};
 
@@ -169,7 +169,7 @@ pub async fn sign_added(
     }
 }
 
-/// The note on a delivery charge that a person set too low. The new goods of an exchange have no charge.
+/// The note on a delivery charge that a person set too low.
 fn low_delivery(
     desk: &Desk,
     connection: &Connection,
@@ -182,14 +182,10 @@ fn low_delivery(
     ) {
         return Ok(None);
     }
-    let first = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_))));
-    let by = first.and_then(|told| told.body.principal.as_ref()).and_then(stockmesh_proto::convert::principal);
-    let Some((order, _)) = placement(facts).filter(|_| by.as_ref().is_some_and(is_person)) else { return Ok(None) };
+    let Some((order, _)) = placement(facts) else { return Ok(None) };
     let price = delivery::get(connection, &order.currency_code)?;
     let note = delivery::difference(desk, price, order, placed.and_then(discounts::Placed::quoted_delivery));
-    // A table of the capability `exchanges`, which this one can't import.
-    let sql = "SELECT 1 FROM exchange WHERE new_order = ?1 AND step <> 'refused'";
-    Ok(if note.is_some() && connection.exists(sql, params![order.order_id])? { None } else { note })
+    Ok(if note.is_some() && delivery::is_checked(connection, &order.order_id, facts)? { note } else { None })
 }
 
 /// Compares the lines that no quote explains with the list, and the delivery charge with its price.

@@ -4,15 +4,14 @@ use desk_base::order_facts;
 use desk_catalog::prices::{delivery, list_of, today};
 use desk_catalog::promotions::unit_costs;
 use kit::approvals::is_deciding_owner;
-use kit::store::{Connection, params};
+use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_desk_core::prices::markdown::{Replaced, below_cost_minor, markdown_minor, unpriced_item};
 use stockmesh_pricing::{Market, seen_minor};
 use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine};
-use stockmesh_proto::convert::{money_text, principal};
-use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_types::{Currency, Reason, Reject, is_person, share};
+use stockmesh_proto::convert::money_text;
+use stockmesh_types::{Currency, Reason, Reject, share};
 
 use super::Disbursement;
 
@@ -88,13 +87,7 @@ pub async fn count_kept_delivery(
     let (by, order_id) = (client.credentials().caller.principal().clone(), order.order_id.clone());
     let counts = client.desk.readers.read(move |connection| {
         let facts = order_facts::facts(connection, &order_id)?;
-        let first = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_))));
-        let author = first.and_then(|told| told.body.principal.as_ref()).and_then(principal);
-        // The new goods of an exchange never have a charge.
-        let exchange = "SELECT 1 FROM exchange WHERE new_order = ?1 AND step <> 'refused'";
-        Ok(author.as_ref().is_some_and(is_person)
-            && !is_deciding_owner(connection, &by)?
-            && !connection.exists(exchange, params![order_id])?)
+        Ok(delivery::is_checked(connection, &order_id, &facts)? && !is_deciding_owner(connection, &by)?)
     });
     if counts.await? { count(client, DELIVERY, order, minor, no_longer_free).await } else { Ok(()) }
 }
