@@ -6,13 +6,14 @@ use kit::Desk;
 use kit::store::{Connection, Stop, StoreError, params};
 pub use stockmesh_desk_core::prices::delivery::DeliveryPrice;
 use stockmesh_desk_core::story::Told;
-use stockmesh_proto::common::v1::{LinePrice, Order};
+use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order, OrderCharge};
 use stockmesh_proto::convert::{check_price, money_text, principal};
+use stockmesh_proto::desk::v1::QuotePricesResponse;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::prices::check_charges;
 use stockmesh_types::{Currency, Principal, Reject, is_person};
 
-use super::{Settings, order_quotes};
+use super::{Settings, order_quotes, price_order};
 
 pub(super) const MIGRATION: &str = "
 CREATE TABLE delivery_price (
@@ -40,6 +41,35 @@ pub async fn stated(desk: &Desk, currency_code: &str) -> Result<DeliveryPrice, R
 
 pub(super) fn is_stated(connection: &Connection) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM delivery_price WHERE price_minor > 0", params![])
+}
+
+/// The charges of an order whose delivery costs this much.
+#[must_use]
+pub fn charges(sales_minor: i64, taxes_inside: bool) -> Vec<OrderCharge> {
+    let price = Some(LinePrice { sales_minor, taxes_inside, ..LinePrice::default() });
+    let charge = OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price };
+    if sales_minor == 0 { Vec::new() } else { vec![charge] }
+}
+
+/// Prices a copy of `unpriced` under `order_id`. `if_blank`: the price for a charge that was left blank. If it is due, both orders get it.
+pub async fn price_with_charge(
+    desk: &Arc<Desk>,
+    unpriced: &mut Order,
+    order_id: String,
+    codes: &[String],
+    if_blank: Option<DeliveryPrice>,
+    taxes_inside: bool,
+) -> Result<(Order, QuotePricesResponse), Reject> {
+    let mut order = Order { order_id, ..unpriced.clone() };
+    let mut answer = price_order(desk, &mut order, codes).await?;
+    // Whether delivery is free depends on the promotions, and those may then reduce the charge.
+    let due_minor = if_blank.map_or(0, |price| price.due_minor(&order));
+    if due_minor > 0 {
+        unpriced.charges = charges(due_minor, taxes_inside);
+        order = Order { order_id: order.order_id, ..unpriced.clone() };
+        answer = price_order(desk, &mut order, codes).await?;
+    }
+    Ok((order, answer))
 }
 
 /// Whether a placed order is held to the delivery price: a person placed it, and not for an exchange, whose new goods have no charge.

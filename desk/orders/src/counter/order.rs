@@ -9,8 +9,7 @@ use kit::keys::hex;
 use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
 use stockmesh_proto::common::v1::{
-    ChargeKind, DeliveryTerms, HoldReason, LinePrice, Order, OrderCharge, OrderLine, PartyRef, PaymentTerms, Place,
-    ShortagePolicy, StockKey,
+    DeliveryTerms, HoldReason, Order, OrderLine, PartyRef, PaymentTerms, Place, ShortagePolicy, StockKey,
 };
 use stockmesh_proto::convert::{check_amount, required};
 use stockmesh_proto::coordinator::v1::GetNetworkDataRequest;
@@ -29,11 +28,6 @@ const PREFIX: &str = "POS-";
 const MAX_LINES: usize = 200;
 /// Pause and number of the looks for the fact of a new order, which its payment needs next.
 const ARRIVAL: (Duration, u32) = (Duration::from_millis(50), 60);
-
-fn charge(sales_minor: i64) -> Option<OrderCharge> {
-    let price = Some(LinePrice { sales_minor, taxes_inside: true, ..LinePrice::default() });
-    (sales_minor > 0).then_some(OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price })
-}
 
 /// The order without prices, and its recipient.
 async fn draft(
@@ -70,7 +64,7 @@ async fn draft(
     }
     let (country_code, postal_code) = (address.country_code.clone(), address.postal_code.clone());
     order.ship_to = Some(Place { country_code, postal_code, ..Place::default() });
-    order.charges.extend(charge(given.delivery_minor));
+    order.charges = delivery::charges(given.delivery_minor, true);
     Ok((order, Some(CustomerDetails { address: Some(address), ..customer.details.unwrap_or_default() })))
 }
 
@@ -90,18 +84,10 @@ pub async fn quote(
 ) -> Result<(Entered, GetCounterQuoteResponse), Reject> {
     let given = required(given, "order")?;
     let (mut unpriced, recipient) = draft(client, node, given).await?;
-    let mut order = unpriced.clone();
-    let mut priced = prices::price_order(&client.desk, &mut order, &[]).await?;
-    let stated = delivery::stated(&client.desk, &order.currency_code).await?;
-    // Whether delivery is free depends on the promotions, and those may then reduce the charge.
-    if !given.is_charge_typed
-        && given.delivery_minor == 0
-        && let Some(due) = charge(stated.due_minor(&order))
-    {
-        unpriced.charges.push(due);
-        order.clone_from(&unpriced);
-        priced = prices::price_order(&client.desk, &mut order, &[]).await?;
-    }
+    let stated = delivery::stated(&client.desk, &unpriced.currency_code).await?;
+    let if_blank = (!given.is_charge_typed && given.delivery_minor == 0).then_some(stated);
+    let (mut order, priced) =
+        Box::pin(delivery::price_with_charge(&client.desk, &mut unpriced, String::new(), &[], if_blank, true)).await?;
     let is_charge_low = delivery::difference(&client.desk, stated, &order, priced.delivery.as_ref()).is_some();
     let by = client.credentials().caller.principal().clone();
     let needs_approval =

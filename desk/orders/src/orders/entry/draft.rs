@@ -8,8 +8,7 @@ use kit::store::Connection;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field};
 use stockmesh_proto::common::v1::{
-    ChargeKind, DeliveryTerms, HoldReason, LinePrice, Order, OrderCharge, OrderLine, PartyRef, PaymentTerms, Place,
-    ShortagePolicy,
+    DeliveryTerms, HoldReason, LinePrice, Order, OrderLine, PartyRef, PaymentTerms, Place, ShortagePolicy,
 };
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, OfferVerdict, PlaceOrderForCustomerRequest};
@@ -218,12 +217,6 @@ impl<'a> Draft<'a> {
         Ok((quantity, LinePrice { sales_minor, taxes_inside, ..LinePrice::default() }))
     }
 
-    fn charges(&self, sales_minor: i64) -> Vec<OrderCharge> {
-        let price = Some(LinePrice { sales_minor, taxes_inside: self.has_taxes(), ..LinePrice::default() });
-        let charge = OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price };
-        if sales_minor == 0 { Vec::new() } else { vec![charge] }
-    }
-
     /// Sets the order's destination, and returns its recipient unless that is the customer.
     async fn deliver(&self, order: &mut Order, customer: &CustomerDetails) -> Result<Option<CustomerDetails>, Reject> {
         let editor = &self.editor;
@@ -276,13 +269,15 @@ impl<'a> Draft<'a> {
             (PaymentTerms::Prepaid, HoldReason::Payment)
         };
         let is_typed = !editor.get(&CHARGE).is_empty() && editor.get(&DELIVERY) != PICKUP;
+        let channel = editor.text(&self.markets.channel())?;
+        let charge_minor = if is_typed { editor.money(&CHARGE, self.currency())? } else { 0 };
         let mut order = Order {
-            channel: editor.text(&self.markets.channel())?,
+            channel,
             customer: Some(PartyRef { id: editor.get(&CUSTOMER).to_owned() }),
             currency_code,
             shortage_policy: ShortagePolicy::Backorder.into(),
             payment_terms: terms.into(),
-            charges: self.charges(if is_typed { editor.money(&CHARGE, self.currency())? } else { 0 }),
+            charges: delivery::charges(charge_minor, self.has_taxes()),
             ..Order::default()
         };
         let recipient = self.deliver(&mut order, &details).await?;
@@ -301,17 +296,13 @@ impl<'a> Draft<'a> {
         let codes = editor.text(&CODES)?;
         let codes: Vec<String> =
             codes.split(',').map(str::trim).filter(|code| !code.is_empty()).map(str::to_owned).collect();
-        let (desk, mut unpriced) = (&self.visitor.desk, order.clone());
+        let (desk, mut unpriced) = (&self.visitor.desk, order);
         // An earlier attempt of this form may have reserved the code.
-        order.order_id = place::number_of(desk, place::PREFIX, editor.get(&FORM_ID)).await?.unwrap_or_default();
-        let mut answer = prices::price_order(desk, &mut order, &codes).await?;
-        // Whether delivery is free depends on the promotions, and those may then reduce the charge.
-        let due_minor = self.delivery_price.due_minor(&order);
-        if !is_typed && due_minor > 0 {
-            unpriced.charges = self.charges(due_minor);
-            order = Order { order_id: order.order_id, ..unpriced.clone() };
-            answer = prices::price_order(desk, &mut order, &codes).await?;
-        }
+        let order_id = place::number_of(desk, place::PREFIX, editor.get(&FORM_ID)).await?.unwrap_or_default();
+        let if_blank = (!is_typed).then_some(self.delivery_price);
+        let (mut order, answer) =
+            Box::pin(delivery::price_with_charge(desk, &mut unpriced, order_id, &codes, if_blank, self.has_taxes()))
+                .await?;
         let is_charge_low = delivery::difference(desk, self.delivery_price, &order, answer.delivery.as_ref()).is_some();
         is_marked_down |= is_charge_low;
         order.order_id.clear();
