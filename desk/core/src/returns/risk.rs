@@ -7,12 +7,13 @@
 use std::collections::BTreeMap;
 
 use stockmesh_office_proto::v1::{
-    ListedReturn, ListedReturnState, ProposedReturnLine, ReturnRisk, ReturnRiskLevel, ReturnRiskReason,
-    ReturnRiskSignal,
+    ListedReturn, ListedReturnLine, ListedReturnState, ProposedReturnLine, ReturnRisk, ReturnRiskLevel,
+    ReturnRiskReason, ReturnRiskSignal,
 };
+use stockmesh_proto::common::v1::ExceptionCode;
 use stockmesh_proto::desk::v1::StoryLine;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{CounterRefundPaid, SoldAtCounter};
+use stockmesh_proto::feed::v1::{CounterRefundPaid, Disposition, SoldAtCounter};
 use stockmesh_types::{DAY_MS, Reason, Reject, share};
 
 use super::is_received;
@@ -39,7 +40,7 @@ pub struct OrderConduct {
     pub returned_units: i64,
     /// Their price, tax included.
     pub returned_minor: i64,
-    /// Another item, serial number or lot came back.
+    /// Another item, serial number or lot came back, and the site has not cleared it.
     pub wrong_goods: bool,
     /// Goods that an exchange has refunded are overdue.
     pub goods_not_back: bool,
@@ -51,6 +52,21 @@ pub struct OrderConduct {
 fn price_of(line: &StoryLine, units: i64) -> i64 {
     let whole = line.ordered.max(1);
     share(line.total_minor, 0, units.clamp(0, whole), whole)
+}
+
+/// Whether the site found wrong goods harmless. A resolution is free text, and closes a fraud too, so all units must also be back on sale.
+fn is_cleared(facts: &[Told], line: &ListedReturnLine) -> bool {
+    let of_site = facts.iter().filter(|told| told.participant.strip_prefix("node/") == Some(line.node.as_str()));
+    let said = of_site.filter_map(|told| told.body.fact.as_ref());
+    let is_closed =
+        |id: &str| said.clone().any(|fact| matches!(fact, Fact::ExceptionResolved(of) if of.exception_id == id));
+    let resold = line.inspections.iter().filter(|one| one.disposition == i32::from(Disposition::Resale));
+    resold.map(|one| one.quantity).sum::<i64>() >= line.quantity
+        && said.clone().any(|fact| {
+            matches!(fact, Fact::ExceptionRaised(of) if of.code() == ExceptionCode::ReturnFraudSuspected
+                && of.document_id == line.receipt_id
+                && is_closed(&of.exception_id))
+        })
 }
 
 /// Derives an order's figures from its facts, its [returns](super::of_order()) and a proposed return. An order that is not placed has none.
@@ -71,10 +87,11 @@ pub fn conduct(
         use ListedReturnState::{Expected, ToInspect, ToRefund};
         let is_open = matches!(row.state(), Expected | ToInspect | ToRefund);
         for line in &row.lines {
-            if !line.wrong_goods && (is_received(line) || is_open) {
+            let is_wrong = line.wrong_goods && !is_cleared(facts, line);
+            if !is_wrong && (is_received(line) || is_open) {
                 *back.entry(line.line).or_default() += line.quantity;
             }
-            conduct.wrong_goods |= line.wrong_goods;
+            conduct.wrong_goods |= is_wrong;
             conduct.goods_not_back |=
                 !is_received(line) && line.refunded_quantity > 0 && row.refunded_time_ms + EXCHANGE_MS < now_ms;
         }

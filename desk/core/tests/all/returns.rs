@@ -149,6 +149,34 @@ fn goods_that_are_owed_nothing_do_not_wait_for_a_refund() {
 }
 
 #[test]
+fn wrong_goods_that_the_site_cleared_and_resold_count_as_an_ordinary_return() {
+    use stockmesh_proto::common::v1::ExceptionCode;
+    use stockmesh_proto::feed::v1::Disposition::{Resale, WriteOff};
+    use stockmesh_proto::feed::v1::{ExceptionRaised, ExceptionResolved};
+    let back = ReturnReceived { bought_here: BoughtHere::OtherUnits.into(), ..mugs("a", 2) };
+    let code = ExceptionCode::ReturnFraudSuspected.into();
+    let raised = ExceptionRaised { exception_id: "7".into(), code, document_id: "a".into(), ..Default::default() };
+    let closed = ExceptionResolved { exception_id: "7".into(), ..Default::default() };
+    for (closed_at, disposition, quantity, expected) in [
+        (YORK, Resale, 2, (false, 2)),
+        (YORK, Resale, 1, (true, 0)),
+        (YORK, WriteOff, 2, (true, 0)),
+        (LEEDS, Resale, 2, (true, 0)),
+    ] {
+        let seen =
+            ReturnInspected { return_id: "a".into(), quantity, disposition: disposition.into(), ..Default::default() };
+        let facts = after(&[
+            (YORK, Fact::ReturnReceived(back.clone())),
+            (YORK, Fact::ExceptionRaised(raised.clone())),
+            (closed_at, Fact::ExceptionResolved(closed.clone())),
+            (YORK, Fact::ReturnInspected(seen)),
+        ]);
+        let order = conduct(&facts, &of_order(&facts, &[], today()), &[], MONDAY).unwrap();
+        assert_eq!((order.wrong_goods, order.returned_units), expected, "{closed_at} {disposition:?} {quantity}");
+    }
+}
+
+#[test]
 fn expected_and_proposed_units_count_as_returned_up_to_those_that_left() {
     let facts = after(&[]);
     let rows = of_order(&facts, &[authorised(1)], today());
