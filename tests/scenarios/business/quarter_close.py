@@ -101,8 +101,9 @@ def end_today(business: Business) -> None:
         if shortages := owner.controls("Received less than ordered"):
             owner.open(shortages[0]["href"])
             if "/today/exception" not in owner.here:
-                owner.open(next(link["href"] for link in owner.main.all("a") if link["href"].startswith("/today/exception")))
-            if "Waiting for the site" in owner.text():
+                owner.open(next((link["href"] for link in owner.main.all("a") if link["href"].startswith("/today/exception")), owner.here))
+            # The site's answer to the last one may be on its way, or may have come since Today was opened.
+            if "Waiting for the site" in owner.text() or "This is resolved already" in owner.text():
                 return owner.text()
             owner.press("Mark as resolved", {"resolution": "credited"})
             return waiting()
