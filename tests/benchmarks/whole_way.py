@@ -1,7 +1,7 @@
 """Measures the whole way of an order: JSON, payment, work at the node, shipment, posting, mails and webhooks. pgbench.py runs first, for comparison.
 
     python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release                 # this desk on SQLite and on PostgreSQL
-    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release --subject before=sqlite:old --subject after=sqlite
+    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release --subject before=sqlite:old --subject after=sqlite --turns 6
 
 Each subject is a set of programs on a store, with a network of its own in the folder. The first run gives it a history; later runs reuse that.
 Name the oldest programs first: they place the orders that every history is copied from. Each order has two lines and a new customer.
@@ -12,6 +12,8 @@ The replicas and node of --programs write logs of changes, as under `stockmesh u
   accepted    Orders alone, 64 at once. Background work may fall behind, so the rate is also given up to the last confirmation mail.
   two desks   With --two-desks, in place of the others: orders alone at one desk on PostgreSQL, and as many callers again at a second one. The
               database is 2 ms away.
+  turns       With --turns, in place of the others: the subjects take turns at 500 orders, 64 at once, until all is done; first the whole way,
+              then orders alone. Compare subjects so, because a machine's speed drifts within minutes.
   latency     Orders alone at half of PostgreSQL's rate, timed from when each was due. If that does not hold, at half of the subject's own.
 
 The payment provider is the simulated one, mails go to a folder, and no label is bought. Only the desk has the history.
@@ -24,6 +26,7 @@ import math
 import os
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 from contextlib import closing, nullcontext
@@ -35,7 +38,7 @@ from tests.benchmarks.whole_way_load import AT_ONCE, Load, Run, loading
 from tests.benchmarks.whole_way_network import Network
 from tests.benchmarks.whole_way_wire import JsonClient
 
-MODEL_ORDERS = 400
+MODEL_ORDERS, TURN_ORDERS = 400, 500
 MAX_GROWTH, MAX_DRAIN_SECONDS = 0.1, 5
 
 
@@ -161,6 +164,40 @@ async def two_desks(network: Network, seconds: float) -> dict[str, str]:
             for at_once, (one, two) in rates.items()}
 
 
+async def turn(network: Network) -> dict[str, float]:
+    async with loading(network) as load:
+        async with load.subscribed():
+            await load.measure(True, math.inf, most=AT_ONCE)
+            await asyncio.to_thread(network.settle)
+            whole = await load.measure(True, math.inf, most=TURN_ORDERS)
+        alone = await load.measure(False, math.inf, most=TURN_ORDERS)
+    return {"whole way, orders/s": min(map(whole.rate, whole.reached)), "accepted and mailed, orders/s": alone.rate("order mail")} | {
+        f"whole way, CPU ms an order: {name}": used for name, used in whole.cpu_ms.items()}
+
+
+def take_turns(folder: Path, subjects: list[Subject], turns: int) -> dict[str, dict[str, str]]:
+    """Gives each figure's mean and range. Every second round is in reverse, so that a steady drift favours nobody."""
+    figures: dict[str, list[dict[str, float]]] = {subject.name: [] for subject in subjects}
+    for number in range(turns):
+        for subject in subjects[::-1] if number % 2 else subjects:
+            network = subject.network(folder / subject.name)
+            network.warm()
+            with network.running():
+                figures[subject.name].append(asyncio.run(turn(network)))
+            say(f"{subject.name}: {figures[subject.name][-1]['whole way, orders/s']:.1f} orders/s")
+
+    def cell(values: list[float]) -> str:
+        return f"{statistics.mean(values):.1f} ({min(values):.1f} to {max(values):.1f})"
+
+    return {name: {row: cell([one[row] for one in taken]) for row in taken[0]} for name, taken in figures.items()}
+
+
+def print_table(columns: dict[str, dict[str, str]]) -> None:
+    print(f"\n| | {' | '.join(columns)} |\n|---|{'--:|' * len(columns)}")
+    for row in next(iter(columns.values())):
+        print(f"| {row} | {' | '.join(column[row] for column in columns.values())} |")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path, help="keeps the networks; all users must be able to reach it")
@@ -171,6 +208,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=30, help="of each load")
     parser.add_argument("--steps", type=int, default=5, help="rates that the search of the whole way tries; 0: orders alone")
     parser.add_argument("--two-desks", action="store_true", help="compare one desk with two")
+    parser.add_argument("--turns", type=int, default=0, help="compare the subjects, with this many turns for each")
     parser.add_argument("--postgres-rate", type=float, help="orders/s, in place of running pgbench.py")
     arguments = parser.parse_args()
     if arguments.history < 100 or arguments.seconds < 1:
@@ -191,6 +229,9 @@ def main() -> None:
     if arguments.prepare:
         return
     os.sync()
+    if arguments.turns > 0:
+        print_table(take_turns(folder, subjects, arguments.turns))
+        return
     if not (yardstick := arguments.postgres_rate):
         options = ["--clients", "4,8,32", "--seconds", str(math.ceil(arguments.seconds / 2)), "--json", folder / "pgbench.json"]
         subprocess.run([sys.executable, "-m", "tests.benchmarks.pgbench", *options], check=True)
@@ -204,9 +245,8 @@ def main() -> None:
             work = two_desks(network, arguments.seconds) if arguments.two_desks else measure(network, yardstick, arguments.seconds, arguments.steps)
             columns[subject.name] = asyncio.run(work)
         (network.folder / "figures.json").write_text(json.dumps(columns[subject.name], indent=2))
-    print(f"\nPostgreSQL alone: {yardstick:.0f} orders/s\n\n| | {' | '.join(columns)} |\n|---|{'--:|' * len(columns)}")
-    for row in columns[subjects[0].name]:
-        print(f"| {row} | {' | '.join(column[row] for column in columns.values())} |")
+    print(f"\nPostgreSQL alone: {yardstick:.0f} orders/s")
+    print_table(columns)
 
 
 if __name__ == "__main__":
