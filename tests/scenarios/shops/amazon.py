@@ -207,7 +207,7 @@ def settlement(world: World) -> None:
     wait("statements of the payouts", lambda: [payout(key)["statement_id"] for key, _ in settlements], ["S-1", "S-1"])
     found = {"clearing": balance("PspClearing") - others, "refunds": balance("RefundsPayable"), "reserve": balance("Reserve"), "fees": balance("Fee") - fees_before}
     expect("balances", found, {"clearing": 0, "refunds": 0, "reserve": 0, "fees": fees + 2500})
-    expect("the seat's VAT is left of the order whose cups and delivery Amazon refunded", by_amazon.posted("TaxPayable"), 100)
+    expect("the seat's VAT is left of the order whose cups and delivery Amazon refunded", by_amazon.posted("TaxPayable"), 350)
     wait("exceptions of refunded orders", lambda: world.exceptions(returned.id) + world.exceptions(by_amazon.id), "")
     report = "/sales?by=channel"
     wait("the fees in the sales report", lambda: f"{(fees + 2500) / 100:.2f}" in world.page(report))
@@ -236,8 +236,7 @@ def buyers_data(world: World) -> None:
     feeds = b"".join(feed(one["feed"]) for one in world.call("FeedArchiveService/ListFeeds")["feeds"])
     personal = [word.encode() for word in (SURNAME, STREET, PHONE, "LS1 1AA")]
     expect("the order, and personal data, in finance's feeds", [word for word in (shipped.number.encode(), *personal) if word in feeds], [shipped.number.encode()])
-    # A site does not encrypt the recipients that it keeps for its labels.
-    wait("files with buyers' names in the clear", lambda: files_with(SURNAME), {"dc-1.recipients"})
+    expect("files with buyers' names in the clear", files_with(SURNAME), set())
     messages = world.call("MessageService/ListCustomerMessages", page_size=1000)["messages"]
     expect("channels whose customers got mail", {one["order_id"].split("-")[0] for one in messages if one["state"] != "nobody"}, {"SHOP"})
     expect("buyers are known within the 30 days", (is_known(shipped), is_known(still_open)), (True, True))

@@ -128,7 +128,8 @@ def deadline(world: World) -> None:
     day = date.fromisoformat(order.sold["fulfillment"]["shipByWindow"]["latestDateTime"][:10])
     wanted = [f"{day.day} {day:%b}", IOSS]
     wait("the latest shipping day and the IOSS number on the order's page", lambda: [text for text in wanted if text in world.page(f"/orders/{order.number}")], wanted)
-    expect("exceptions while there is time", world.exceptions(order.number), "")
+    customs = "The order crosses a customs border, and gets no label yet: Cup has no customs code, no country of origin"
+    wait("exceptions while there is time", lambda: world.exceptions(order.number), customs)
     with world.amazon.lock:
         urgent = world.buy({"CUP": 1})
         urgent.sold["fulfillment"]["shipByWindow"]["latestDateTime"] = stamp(time.time() + 3600)
