@@ -89,10 +89,14 @@ class Desks:
 
     def __init__(self, business: Business) -> None:
         self.business, self.urls = business, [business.pages]
-        self.tls = ssl.create_default_context(cafile=business.main.folder / "certificates/pages/ca.pem")
+        self.install_authority()
         roles = [word for role in ("operator", "order-router", "buyer", "merchandiser", "customer-service") for word in ("--role", role)]
         made = business.service("desk", business.desk, "account", "add", "racers", "--system", *roles, "--output", "json")
         self.key = json.loads(made)["key"]
+
+    def install_authority(self) -> None:
+        """It vouches only for private networks, and for the machines that have joined so far."""
+        self.tls = ssl.create_default_context(cafile=self.business.main.folder / "certificates/pages/ca.pem")
 
     def call(self, racer: int, path: str, body: object = None, **headers: str) -> Any:
         """The answer, or the problem with its `reason`."""
@@ -147,6 +151,7 @@ def the_desk_moves(business: Business, database: Database) -> None:
 def a_desk_joins(business: Business, second: Machine, desks: Desks) -> None:
     second.shop.launch(*business.code(purpose="desk"))
     desks.urls.append(business.listed(second)["office_url"])
+    desks.install_authority()
     check("the second desk reaches the launcher", len(desks.done(1, "MachineService/ListMachines", {})["machines"]), 2)
     log = second.folder / "logs/desk.log"
     until("it takes over mails and jobs", log.read_text, lambda said: "lane of mail" in said and "lane of jobs" in said)
