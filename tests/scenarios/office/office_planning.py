@@ -72,7 +72,7 @@ def stock_without_cost(office: Office) -> None:
     offer = {"item": "JUG", "pack_units": 12, "prices": [{"from_units": 1, "pack_price_minor": 3600}]}
     call(office, "bea", "SupplierService/SetSupplierItems", {"supplier_id": SUPPLIER, "items": [offer]})
     office.become(OWNER)
-    office.upload("stock.csv", "Style,Product name,SKU,Price,dc-1\nJUG,Jug,JUG,9.00,7\nPAN,Pan,PAN,9.00,5\n", "Products with prices and stock")
+    office.upload("stock.csv", "Style,Product name,SKU,Price,Daventry\nJUG,Jug,JUG,9.00,7\nPAN,Pan,PAN,9.00,5\n", "Products with prices and stock")
     office.sees("the jugs have the supplier's price", r"£21\.00")
     office.sees("the pans have none", "left out, because they have no cost")
 
