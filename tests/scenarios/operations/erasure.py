@@ -262,7 +262,7 @@ class Scene:
         # The site keeps a refused step.
         expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
         self.owner.wait_for(PETTY_CASH, "/journal")
-        self.owner.wait_for(PETTY_CASH, "/receipts/drawers")
+        self.owner.wait_for(rf"Other\|{PETTY_CASH}", "/receipts/drawers")
         expect(not (found := [one for one in self.places("taxi for") if "finance" in one]), f"the books have the words: {found}")
         expect(all(PETTY_CASH in text for text in self.exported_cash_notes()), "an export lacks the note")
         eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides"))

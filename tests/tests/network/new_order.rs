@@ -142,6 +142,7 @@ async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
         if is_offered { Ok(()) } else { Err(page) }
     })
     .await;
+    assert!(!ask(&world, "GET /orders/TEL-1003", cookie, "").await.contains("Approve prices"), "offered to its author");
     let [payment, price] = [HoldReason::Payment, HoldReason::Price].map(i32::from);
     let release = format!("do=release&sure=1&key=TEL-1003&hold.TEL-1003={payment}&hold.TEL-1003={price}");
     post(&world, cookie, "/orders", &format!("request={}&{release}", new_request_id())).await;

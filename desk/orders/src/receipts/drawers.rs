@@ -91,6 +91,7 @@ fn movements_card(visitor: &Visitor, movements: &[CashMovement]) -> Html {
         .column("Time", |row| Cell::time(row.time_ms))
         .column("Site", |row| Cell::site(&row.node).note(say::till(&row.cash.drawer)))
         .column("Person", |row| Cell::text(&row.moved_by))
+        .column("Reason", |row| Cell::text(say::cash_reason(&row.cash)))
         .column("Note", |row| Cell::text(&row.cash.note))
         .column("Amount", |row| Cell::money(row.cash.amount_minor, &row.cash.currency_code));
     html! { @if !movements.is_empty() { (card(say::MOVEMENTS, table.render(&visitor.locale, movements))) } }

@@ -56,7 +56,7 @@ impl Goods<'_> {
         card(title, html! { (table.render(&self.visitor.locale, lines)) (sums) })
     }
 
-    fn sale(&self, sale: &SoldAtCounter) -> Html {
+    fn sale(&self, sale: &SoldAtCounter, is_voided: bool) -> Html {
         let (locale, currency) = (&self.visitor.locale, sale.currency_code.as_str());
         let (mut lines, mut taxes) = (Vec::new(), BTreeMap::<u32, i64>::new());
         for line in &sale.lines {
@@ -91,7 +91,8 @@ impl Goods<'_> {
         let rate = |ppm: u32| say::tax_at(&format!("{}%", f64::from(ppm) / 10_000.0));
         let mut sums: Vec<(String, i64)> = taxes.into_iter().map(|(ppm, minor)| (rate(ppm), minor)).collect();
         sums.push(("Total".to_owned(), sale.total_minor()));
-        html! { (self.card("Items", &lines, money(locale, &sums, currency))) (tenders(locale, "Paid", (&sale.tenders(), &sale.sale_id), currency)) }
+        let paid = if is_voided { "Paid before the void" } else { "Paid" };
+        html! { (self.card("Items", &lines, money(locale, &sums, currency))) (tenders(locale, paid, (&sale.tenders(), &sale.sale_id), currency)) }
     }
 
     fn refund(&self, refund: &CounterRefundPaid) -> Html {
@@ -194,7 +195,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let content = html! { div.split {
         div.stack {
             @for NamedReceipt { receipt, .. } in &found {
-                @if let Some(sale) = &receipt.sale { (goods.sale(sale)) }
+                @if let Some(sale) = &receipt.sale { (goods.sale(sale, receipt.voided)) }
                 @if let Some(refund) = &receipt.refund { (goods.refund(refund)) }
             }
             @if !refunds.is_empty() { (card(say::REFUNDS, table(false).render(&visitor.locale, &refunds))) }

@@ -1,6 +1,6 @@
 //! Texts of the pages of receipts and drawers.
 
-use stockmesh_proto::feed::v1::{TenderKind, TenderPart};
+use stockmesh_proto::feed::v1::{CashMoved, CashReason, TenderKind, TenderPart};
 
 pub const RECEIPTS: &str = "Till receipts";
 pub const DRAWER_COUNTS: &str = "Drawer counts";
@@ -45,4 +45,13 @@ pub fn tender(part: &TenderPart, sale_id: &str) -> String {
         TenderKind::Unspecified => "Other",
     };
     part.card.as_ref().map_or_else(|| kind.to_owned(), |card| gift_card_sold(kind, &card.ending))
+}
+
+pub fn cash_reason(moved: &CashMoved) -> &'static str {
+    match (moved.reason(), moved.amount_minor < 0) {
+        (CashReason::Safe, true) => "To the safe",
+        (CashReason::Safe, false) => "From the safe",
+        (CashReason::Purchase, _) => "Purchase",
+        (CashReason::Float | CashReason::Other | CashReason::Unspecified, _) => "Other",
+    }
 }

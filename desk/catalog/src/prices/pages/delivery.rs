@@ -35,7 +35,7 @@ const PRICE: Field = Field::money("price", "Delivery to an address")
     .hint("With tax if the order's prices include it. Empty: staff name any charge.");
 const FREE_FROM: Field =
     Field::money("free_from", "Free from").optional().hint("Value of the goods after discounts. Empty: never free.");
-const FREE_FROM_ZERO: &str = "enter a value above 0, or leave it empty if delivery is never free. For no charge at all, leave the price empty too";
+const FREE_FROM_ZERO: &str = "enter a value above 0, or leave it empty if delivery is never free";
 const NO_PRICE: &str = "enter a price above 0, or leave Free from empty too";
 
 fn in_words(price: DeliveryPrice, currency: &str) -> String {

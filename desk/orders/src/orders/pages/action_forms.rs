@@ -90,7 +90,7 @@ pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services:
     let is_risky =
         |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_warning().is_some();
     html! {
-        @for (at, (title, ready)) in without_input(subject, &visitor.client()).iter().enumerate() {
+        @for (at, (title, ready)) in without_input(view, subject, &visitor.client()).iter().enumerate() {
             @let is_next = at == 0 && !is_risky(ready);
             (action(title, is_next, ready.preview(subject).form(&address, &ready.fields(subject), is_next)))
         }
@@ -102,7 +102,7 @@ pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services:
 }
 
 /// Actions that are shown with their effects at once, each with its title.
-fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, Action)> {
+fn without_input(view: &OrderView, subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, Action)> {
     let status = &subject.standing.status;
     let mut actions = Vec::new();
     for refund in subject.pending {
@@ -144,7 +144,10 @@ fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, 
     // An approval comes before other holds, because only the first action is shown open.
     let (price, others): (Vec<_>, Vec<_>) =
         status.holds.iter().map(|hold| hold.reason()).partition(|reason| *reason == HoldReason::Price);
-    actions.extend(price.into_iter().map(|reason| (say::APPROVE_PRICES.to_owned(), Action::Release(reason))));
+    let placed = view.story.events.iter().find(|event| event.r#type == "order.placed");
+    if placed.and_then(|event| Principal::parse(&event.by)).is_none_or(|author| client.is_second_by_role(&author)) {
+        actions.extend(price.into_iter().map(|reason| (say::APPROVE_PRICES.to_owned(), Action::Release(reason))));
+    }
     actions.extend(others.into_iter().map(|reason| (say::release(reason), Action::Release(reason))));
     actions.retain(|(_, action)| action.is_allowed(client));
     actions

@@ -493,7 +493,7 @@ impl Action {
             Self::Release(HoldReason::Price) => {
                 let message = ApprovePricesRequest { request_id, order_id, judged_lines: 0 };
                 ask!(client, coordinator, OrderHoldServiceClient::approve_prices, message).await?;
-                return Ok(Flash::done(say::done::RELEASED));
+                return Ok(Flash::done(say::done::PRICES_APPROVED));
             }
             Self::Release(reason) => {
                 let message = LiftHoldRequest { request_id, order_id, reason: (*reason).into() };

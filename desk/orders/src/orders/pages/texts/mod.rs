@@ -358,6 +358,7 @@ pub(crate) mod done {
     pub const SET_OFF: &str = "Set off against the waived amount. Nothing is paid out.";
     pub const HELD: &str = "On hold";
     pub const RELEASED: &str = "Hold released";
+    pub const PRICES_APPROVED: &str = "Prices approved";
     pub const REJECTED: &str = "Refund rejected";
 
     kit::texts! {
